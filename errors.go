@@ -14,6 +14,8 @@ var (
 	// ErrOverloaded: a local limit refused the call before anything was sent.
 	ErrOverloaded = errs.ErrShed
 	// ErrShed is the older name of ErrOverloaded.
+	//
+	// Deprecated: Use ErrOverloaded.
 	ErrShed = errs.ErrShed
 	// ErrTooLarge: a key or value is above its limit.
 	ErrTooLarge = errs.ErrTooLarge

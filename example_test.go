@@ -8,7 +8,62 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/client"
 )
+
+// One instance of a service, with a typed cache in front of its database.
+func Example() {
+	ctx := context.Background()
+	node, err := ringcache.Open(ringcache.Options{
+		Profile:       ringcache.ProfileProduction,
+		Addr:          "127.0.0.1:0",
+		Seeds:         nil, // the addresses of some instances
+		ClusterSecret: "the same on all instances",
+		Password:      "for Redis clients",
+		MaxMemory:     64 << 20,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Drain(ctx)
+
+	c, err := client.Open(ctx, client.Options{Node: node}) // for a remote cluster, give Seeds instead
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	type User struct{ Name string }
+	query := func(_ context.Context, id int) (User, error) { return User{fmt.Sprint("user ", id)}, nil }
+	users, err := client.NewCache(c, client.CacheOptions[int, User]{
+		Name: "user", Version: "1", MaxStale: time.Minute, Loader: client.LoaderFunc[int, User](query),
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	fmt.Println(users.Get(ctx, 42))
+	// Output: {user 42} <nil>
+}
+
+// A cache that fills itself, as in groupcache.
+func ExampleNewGroup() {
+	node, err := ringcache.Open(ringcache.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	thumbs, err := ringcache.NewGroup(node, "thumbs", func(_ context.Context, name string) ([]byte, error) {
+		return []byte("small " + name), nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	image, err := thumbs.Get(context.Background(), "cat.jpg")
+	fmt.Printf("%s %v\n", image, err)
+	// Output: small cat.jpg <nil>
+}
 
 // A cache of this process alone.
 func ExampleOpen() {

@@ -108,17 +108,21 @@ func (r *Node) Incr(ctx context.Context, key string, delta int64) (int64, error)
 	return r.n.Incr(ctx, key, delta)
 }
 
-// GetMany is like [Node.MGet], but returns a map of the keys that were found. New code
-// should use MGet.
+// GetMany is like [Node.MGet], but returns a map of the keys that were found.
+//
+// Deprecated: Use MGet.
 func (r *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, error) {
 	return r.n.GetMany(ctx, keys...)
 }
 
-// Delete removes one key and reports whether it existed. New code should use [Node.Remove].
+// Delete removes one key and reports whether it existed.
+//
+// Deprecated: Use [Node.Remove].
 func (r *Node) Delete(ctx context.Context, key string) (bool, error) { return r.n.Delete(ctx, key) }
 
-// Touch is like [Node.Expire], but returns ErrNotFound for a missing key. New code
-// should use Expire.
+// Touch is like [Node.Expire], but returns ErrNotFound for a missing key.
+//
+// Deprecated: Use Expire.
 func (r *Node) Touch(ctx context.Context, key string, ttl time.Duration) error {
 	return r.n.Touch(ctx, key, min(ttl, maxTTL))
 }

@@ -41,7 +41,7 @@ func (o Options) advertised(ctx context.Context, ln net.Listener, seeds Discover
 		}
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() || host == "" {
-		if !o.KeepJoining {
+		if !o.KeepJoining || o.StartWhileDown {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, o.JoinTimeout)
 			defer cancel()

@@ -105,6 +105,10 @@ type Options struct {
 	// KeepJoining makes a node that cannot start alone keep trying after JoinTimeout,
 	// until the context of OpenContext ends or every seed refuses it.
 	KeepJoining bool
+	// StartWhileDown lets Open return after two seconds although the seeds or the Discovery do not
+	// answer. The node keeps trying in the background. Until it has joined, it owns no slots and is
+	// not Ready, and groups and typed caches act as in any outage.
+	StartWhileDown bool
 	// GossipTCP sends gossip over TCP only, for networks without UDP. It must be the
 	// same on all nodes.
 	GossipTCP bool
@@ -141,8 +145,8 @@ type Options struct {
 	// set at run time and saved in DataDir overrides this field until the field changes.
 	Weight float64
 	// JoinSteps is the number of steps in which slots move when the node joins or
-	// leaves a cluster that holds data; default 8, at most 64, 1 for all at once. Only
-	// one node of a cluster joins or leaves at a time.
+	// leaves a cluster that holds data; at most 64, 1 for all at once. By default it takes
+	// as few as the entries need, up to 8. Nodes that need more than one take turns.
 	JoinSteps int
 	// MissBudget slows a join: the node takes more slots only while at most this
 	// fraction of its requests fetch their key from the previous owner; default 0.05.
@@ -288,6 +292,8 @@ type Options struct {
 	WarmRate, WarmBytes int
 	// MirrorReads, 0 to 100, is accepted and has no effect: a joining node fetches each
 	// key when it is first needed.
+	//
+	// Deprecated: Leave it out.
 	MirrorReads int
 
 	// LinkSecret is shared by all nodes of linked clusters, and opens nothing but the link; see

@@ -1,16 +1,7 @@
-// Package ringcache runs a node of a distributed in-memory cache inside the
-// calling process. Nodes speak the Redis Cluster protocol: every Redis Cluster
-// client is a client of them. Open with zero Options gives a cache of this
-// process alone; with an address it serves clients, and with seeds it joins a
-// cluster. Many nodes may live in one process.
-//
-// Keys live in 16384 slots; a hash ring gives every slot one owner among the
-// members. Calls on a Node reach the owner of their key, this node or another.
-// A cache may forget: a key that was set may be gone at any time, by eviction,
-// or because its owner died or changed.
 package ringcache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +39,8 @@ type Node struct {
 	done chan struct{}
 	wg   sync.WaitGroup
 
-	groups groupClient
+	groups  groupClient
+	joining *joining // nil without StartWhileDown
 
 	closing  sync.Once
 	closeErr error
@@ -74,8 +66,9 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	if o.Addr != "" {
 		o.MaxClients = server.OpenFiles().Clients(o.MaxClients, o.Logger)
 	}
-	r := &Node{done: make(chan struct{})}
+	r := &Node{done: make(chan struct{}), joining: newJoining(o)}
 	no := r.nodeOptions(o)
+	no.KeepJoining = o.KeepJoining || o.StartWhileDown
 	no.StepsByBytes = stepsByBytes
 	dialer := &net.Dialer{}
 	no.PlainDialer = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
@@ -179,7 +172,7 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		}
 		r.reg = register(o.Discovery, net.JoinHostPort(no.Host, strconv.Itoa(int(no.Port))), o.Logger)
 	}
-	if err := r.n.Start(ctx); err != nil {
+	if err := r.join(ctx, o); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
@@ -222,7 +215,7 @@ func (r *Node) Stats() stats.Node { return r.n.Introspect().Stats() }
 // Ready returns nil while the node serves, otherwise why it does not: it waits
 // for its turn to join, is draining, closed, or superseded by another process with
 // its ID. A node is ready from the first step of its join.
-func (r *Node) Ready() error { return r.n.Ready() }
+func (r *Node) Ready() error { return cmp.Or(r.joining.failure(), r.n.Ready()) }
 
 // Replicated returns nil once the cluster's copies (Options.Replicas) have been
 // complete since this node started, so that a rolling restart may go on; otherwise
@@ -246,6 +239,7 @@ func (r *Node) Done() <-chan struct{} { return r.done }
 func (r *Node) Drain(ctx context.Context) error { return r.drain(ctx, SessionTimeout) }
 
 func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
+	r.joining.end()
 	r.reg.end()
 	r.n.DrainGroups(ctx)
 	err := r.n.Drain(ctx)
@@ -272,6 +266,7 @@ func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
 // InvalidateAgain or was ever flushed; other groups log the loss.
 func (r *Node) Close() error {
 	r.closing.Do(func() {
+		r.joining.end()
 		r.reg.end()
 		lost := r.n.CloseGroups()
 		var err error

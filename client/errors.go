@@ -25,6 +25,8 @@ var (
 	// ErrOverloaded: a local limit refused the call before anything was sent.
 	ErrOverloaded = errs.ErrShed
 	// ErrShed is the older name of ErrOverloaded.
+	//
+	// Deprecated: Use ErrOverloaded.
 	ErrShed = errs.ErrShed
 	// ErrTooLarge: the server refused the size of a key or value.
 	ErrTooLarge = errs.ErrTooLarge

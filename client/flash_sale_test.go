@@ -101,6 +101,7 @@ func TestInvalidatedHotKeyReachedTheNodeWithEveryRead(t *testing.T) {
 	}{
 		"default": {rule: hot, commands: 700, queries: 101},
 		"option":  {rule: hot, age: time.Second, commands: 15, queries: 2, oldest: time.Second},
+		"rule":    {rule: hot + " age=200ms", commands: 50, queries: 8, oldest: 200 * time.Millisecond},
 		"Fresh":   {rule: hot, age: time.Second, fresh: true, commands: unbounded, queries: 101},
 		"NearOff": {rule: hot, age: time.Second, near: client.NearOff, commands: unbounded, queries: 101},
 		"never":   {rule: "never reads=500", age: time.Second, commands: unbounded, queries: 101},
@@ -148,6 +149,30 @@ func TestHotAgeHidesNoWriteOfItsOwnClient(t *testing.T) {
 			s.must(write())
 			if loaded, err := s.reader.Get(ctx, "1"); loaded.Before(began) {
 				t.Errorf("%s is not seen: %v", name, err)
+			}
+		}
+	})
+}
+
+func TestPlainReadsFollowTheAgeOfARule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newSale(t, "pin age=2s", client.NearHot, 0)
+		read := func() string {
+			s.must(s.writer.Set(ctx, "1", time.Now()))
+			<-time.After(1200 * time.Millisecond)
+			value, err := s.client.Get(ctx, "sku:1")
+			s.must(err)
+
+			return string(value)
+		}
+
+		if first := read(); read() != first || read() == first {
+			t.Error("a value must be kept for 1.2 s, and not for 2.4 s")
+		}
+		for _, rule := range []string{"a auto age=6s", "a auto age=1", "a never age=1s", "a pin level=0 age=1s"} {
+			if _, err := s.client.Do(ctx, "RING", "HOT", "RULE", "SET", rule); err == nil {
+				t.Errorf("%s is accepted", rule)
 			}
 		}
 	})

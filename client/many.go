@@ -188,6 +188,8 @@ func (c *Client) SetMany(ctx context.Context, items map[string][]byte, ttl time.
 }
 
 // Del is the older name of [Client.Remove].
+//
+// Deprecated: Use Remove.
 func (c *Client) Del(ctx context.Context, keys ...string) (int, error) { return c.Remove(ctx, keys...) }
 
 // Remove deletes keys and returns how many existed. Keys of several owners are

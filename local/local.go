@@ -257,7 +257,9 @@ func (c *Bytes) Restored() Restored {
 	return Restored{Entries: a.Entries}
 }
 
-// TakenOver is the older form of Restored, which new code should use.
+// TakenOver is the older form of Restored.
+//
+// Deprecated: Use Restored.
 func (c *Bytes) TakenOver() (entries int64, whyNone string) {
 	r := c.Restored()
 	if r.Err != nil {

@@ -63,7 +63,7 @@ func TestServeReplicas(t *testing.T) {
 			}
 		}
 		if i%10 == 0 {
-			if _, err := c.Del(t.Context(), key); err != nil {
+			if _, err := c.Remove(t.Context(), key); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -70,7 +70,7 @@ func TestLostLocksAreSeen(t *testing.T) {
 	defer c.Close()
 	var game contest
 	must(game.store(ctx, c, 0, 4))
-	_, err = c.Del(ctx, lockKey(1), tallyKey(1), lockKey(2), tallyKey(2))
+	_, err = c.Remove(ctx, lockKey(1), tallyKey(1), lockKey(2), tallyKey(2))
 	must(err)
 	for _, n := range []int{0, 1, 0, 1} {
 		game.attempt(ctx, c, n)

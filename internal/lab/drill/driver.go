@@ -43,7 +43,7 @@ func openSDK(ctx context.Context, o client.Options) (Driver, error) {
 }
 
 func (s *sdk) Del(ctx context.Context, key string) error {
-	_, err := s.c.Del(ctx, key)
+	_, err := s.c.Remove(ctx, key)
 	return err
 }
 

@@ -79,6 +79,9 @@ func (s *Service) editRules(c service.Caller, edit func([]hotkey.Rule) ([]hotkey
 		if err != nil {
 			return nil, err
 		}
+		if err := s.checkAges(rules, old); err != nil {
+			return nil, err
+		}
 		if len(rules) > max(hotkey.MaxRules, len(old)) {
 			return nil, fmt.Errorf("there are %d rules, the limit; remove some, or use prefixes", hotkey.MaxRules)
 		}
@@ -86,6 +89,17 @@ func (s *Service) editRules(c service.Caller, edit func([]hotkey.Rule) ([]hotkey
 	}
 
 	return s.rules.shared.Change(c.UserName(), write, func(news []record) { s.logRules(c, news, now) })
+}
+
+// checkAges refuses a new rule with an age while a member would ignore all of that rule.
+func (s *Service) checkAges(rules []hotkey.Rule, old []record) error {
+	_, known := live(old)
+	adds := slices.ContainsFunc(rules, func(r hotkey.Rule) bool { return r.Age > 0 && !slices.Contains(known, r) })
+
+	if addr := s.o.Node.Features().Lacking(feature.HotAges); adds && addr != "" {
+		return fmt.Errorf("the member %s runs an earlier release, which would ignore a rule with an age; upgrade all nodes first", addr)
+	}
+	return nil
 }
 
 // The actions in the journal whose Key is a pattern.

@@ -34,9 +34,10 @@ type Values struct {
 	Discovery interface {
 		Seeds(context.Context) ([]string, error)
 	}
-	Scripts                                    exec.Scripts
-	JoinTimeout                                time.Duration
-	KeepJoining, GossipTCP, Standalone, Single bool
+	Scripts                       exec.Scripts
+	JoinTimeout                   time.Duration
+	KeepJoining, StartWhileDown   bool
+	GossipTCP, Standalone, Single bool
 
 	ClusterName, ClusterSecret string
 	AcceptedSecrets            []string

@@ -57,6 +57,8 @@ const (
 	Outages Level = 5
 	// SharedClasses adds RC.CLASSES.
 	SharedClasses = Outages
+	// HotAges adds age= to the rules for hot keys.
+	HotAges = Outages
 
 	// Current is the level of this build.
 	Current = Outages

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/ringcache/ringcache/internal/lib/bytesize"
@@ -40,6 +41,7 @@ type Rule struct {
 	Mode  Mode
 	Level Level // the greatest; for Pin, the only one
 	Thresholds
+	Age time.Duration // see Notice
 }
 
 // DefaultRule applies to the keys that no other rule fits.
@@ -47,7 +49,7 @@ func DefaultRule() Rule { return NewRule(keypattern.All(), Auto) }
 
 // NewRule returns a rule with the default level and thresholds.
 func NewRule(p keypattern.Pattern, mode Mode) Rule {
-	r := Rule{p, mode, Copied, Thresholds{Rates{Reads: 3000, Writes: 3000, Bytes: 32 << 20}, 5}}
+	r := Rule{Pattern: p, Mode: mode, Level: Copied, Thresholds: Thresholds{Rates{Reads: 3000, Writes: 3000, Bytes: 32 << 20}, 5}}
 	switch mode {
 	case Pin:
 		r.Level, r.Thresholds = Tracked, Thresholds{}
@@ -87,6 +89,9 @@ func (r Rule) String() string {
 	if r.Level != usual.Level {
 		text += " level=" + r.Level.String()
 	}
+	if r.Age > 0 {
+		text += " age=" + r.Age.String()
+	}
 	return text
 }
 
@@ -97,7 +102,7 @@ func (t Thresholds) String() string {
 	return strings.Join(slices.DeleteFunc(words, unset), " ")
 }
 
-// ParseRule reads "KEYS MODE [reads=N] [writes=N] [bytes=SIZE] [share=N%] [level=L] [# comment]".
+// ParseRule reads "KEYS MODE [reads=N] [writes=N] [bytes=SIZE] [share=N%] [level=L] [age=TIME] [# comment]".
 // If it names any thresholds, only those apply.
 func ParseRule(line string) (Rule, error) {
 	word, rest := keypattern.Cut(line)
@@ -126,6 +131,9 @@ func ParseRule(line string) (Rule, error) {
 		}
 		seen[name] = true
 	}
+	if r.Age > 0 && r.Level <= Shared {
+		return Rule{}, errors.New("never and level=0 keep no value, so they take no age")
+	}
 	if r.Thresholds == (Thresholds{}) {
 		r.Thresholds = usual
 	} else if r.Mode == Pin {
@@ -152,8 +160,12 @@ func (r *Rule) set(name, value string) (err error) {
 	case "level":
 		r.Level, _ = parseLevel(value)
 		ok, hint = r.Level != None && r.Mode != Never, "give 0, 1, 1t or 2, and no level with never"
+	case "age":
+		r.Age, err = time.ParseDuration(value)
+		ok = r.Age >= time.Millisecond && r.Age <= MaxAge
+		hint = "give a time from 1ms to 5s"
 	default:
-		hint = "the options are reads=N, writes=N, bytes=SIZE, share=N% and level=L"
+		hint = "the options are reads=N, writes=N, bytes=SIZE, share=N%, level=L and age=TIME"
 	}
 	if err != nil || !ok {
 		return errors.New(hint)

@@ -212,6 +212,10 @@ func (t *Tracker) settle(e *entry, user string) {
 	before := e.Status
 	e.decide(t.o.Now())
 	e.Ruled = e.Level != None && e.Index < len(t.rules)
+	e.Notice.Age = 0
+	if e.Ruled { // clients learn of a new age at their next report
+		e.Notice.Age = t.rules[e.Index].Age
+	}
 	if t.o.OnChange != nil && (e.State != before.State || e.Level != before.Level || e.Ruled != before.Ruled) {
 		t.o.OnChange(Change{Status: e.Status, Was: before.State, From: before.Level, WasRuled: before.Ruled, User: user})
 	}

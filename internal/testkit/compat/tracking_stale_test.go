@@ -174,7 +174,7 @@ func staleness(t *testing.T, node *ringcache.Node, join bool) {
 				err := error(nil)
 				switch rng.IntN(8) {
 				case 0:
-					_, err = node.Delete(ctx, k)
+					_, err = node.Remove(ctx, k)
 				case 1:
 					err = node.Set(ctx, k, []byte(fmt.Sprint(w, n)), 20*time.Millisecond)
 				case 2, 3:

@@ -178,6 +178,7 @@ func TestPlainReadOfANodeMissesNoAcknowledgedWrite(t *testing.T) {
 		must(t, err)
 		t.Cleanup(func() { n.Close() })
 		cluster(t, current, n.Addr(), "wait", "--healthy", "--timeout", limit.String())
+		//lint:ignore SA1019 a released method keeps its promises
 		return plainReads(n, func(ctx context.Context, keys []string) (map[string][]byte, error) { return n.GetMany(ctx, keys...) })
 	}
 	c.plainReadsLagOnlyOnRequest(embed(false))
@@ -218,7 +219,7 @@ func increment(ctx context.Context, c *client.Client) error {
 	old, readErr := c.Get(ctx, hotKey)
 	n, _ := strconv.Atoi(string(old))
 	writeErr := c.Set(ctx, hotKey, []byte(strconv.Itoa(n+1)), 0)
-	_, unlockErr := c.Del(ctx, "lock")
+	_, unlockErr := c.Remove(ctx, "lock")
 	return errors.Join(readErr, writeErr, unlockErr)
 }
 

@@ -35,6 +35,6 @@ func change(t *testing.T, c *client.Client, want map[string][]byte, n int) {
 		}
 	}
 	must(t, c.SetMany(t.Context(), changed, 0))
-	_, err := c.Del(t.Context(), removed...)
+	_, err := c.Remove(t.Context(), removed...)
 	must(t, err)
 }

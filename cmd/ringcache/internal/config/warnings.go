@@ -50,7 +50,7 @@ func (c *Config) Warnings() (out []string) {
 	if c.states("replica-memory") && o.AfterCrash != setting.AfterCrashKeep {
 		out = append(out, "replica-memory has no effect unless after-crash is keep")
 	}
-	if o.MirrorReads != 0 {
+	if (*setting.Values)(o).MirrorReads != 0 {
 		out = append(out, "mirror-reads has no effect any more: remove it")
 	}
 	if c.states("timeout") && c.Proxy.Addr == "" {
