@@ -14,7 +14,7 @@ comparison: $(if $(RINGCACHE),,build) ## the README's table, once, in 20 minutes
 results: ## measure the tables on nodes, SDK, proxy and grace three times, and save them (ONLY='sdk proxy' REDIS=PATH VALKEY=PATH)
 	scripts/results.sh $(ONLY)
 
-rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, beside Valkey Cluster, 20 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seed 7 -short')
+rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, beside Valkey Cluster, 30 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seed 7 -short')
 	go build -C interop -o ../bin/ringcache-rivals ./rivals
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/rivals $(ARGS)
@@ -28,7 +28,7 @@ bench-postgres: build ## a service on real PostgreSQL through faults of cache an
 
 bench-eviction: $(if $(RINGCACHE),,build) ## drawn loads on a full node beside Valkey's LRU and LFU, 4 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seeds 7,20-24')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && go test -v -run='^$$' -bench=BesideValkey -benchtime=1x -timeout=0 \
-		./internal/testkit/evictiontest -ringcache $(abspath $(or $(RINGCACHE),bin/ringcache)) -valkey "$$valkey" $(ARGS)
+		./internal/testkit/evictiontest -varied -ringcache $(abspath $(or $(RINGCACHE),bin/ringcache)) -valkey "$$valkey" $(ARGS)
 
 bench-hitratio: ## hit ratios on traces and Zipf beside other caches (ARGS=-quick)
 	@cd bench && go run ./hitratio $(ARGS)

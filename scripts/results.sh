@@ -44,7 +44,7 @@ for name in ${@:-$all}; do
     crowds) measure server make bench-crowds ;;
     memory) measure server make bench-memory ARGS='-shapes 24+64 -settle 3s' ;;
     production) measure server make bench-production ARGS='-pairs 20' ;;
-    eviction) measure server make bench-eviction ARGS='-seeds 41-46' ;;
+    eviction) measure server make bench-eviction ARGS='-seeds 41-46 -varied=false -only ringcache,lru,lfu' ;;
     hitratio) measure server make bench-hitratio ARGS='-loads oltp,gli,loop,corda,web07,multi2 -caches ring-cache,otter,golang-lru -sims=false' ;;
     sdk) measure sdk make bench-sdk ARGS='-sizes 64' ;;
     rules) measure sdk env RINGCACHE_LONG=1 go test -C interop -count=1 -v -run 'TestCrowdsOfStockClients/redis-py|TestCrowdsOfStockClients/ioredis' . ;;

@@ -32,19 +32,23 @@ type application struct {
 	logins, locks []token
 	tags          []tagSet
 	counters      [counterCount]atomic.Int64 // the latest answers
+
+	sessions recency
+	crawls   atomic.Int64
 }
 
 func newApplication(s *setting, seeds []string) *application {
 	a := &application{
-		setting: s,
-		client:  connect(seeds, s.Timeout),
-		waiter:  connect(seeds, s.Timeout),
-		logins:  newTokens(login, s.Logins),
-		locks:   newTokens(lock, s.Locks),
-		tags:    newTagSets(tagCount),
+		setting:  s,
+		client:   connect(seeds, s.Timeout),
+		waiter:   connect(seeds, s.Timeout),
+		logins:   newTokens(login, s.LoginPrefix, s.Logins),
+		locks:    newTokens(lock, "", s.Locks),
+		tags:     newTagSets(tagCount),
+		sessions: recency{bySecond: map[int64]int{}},
 	}
-	a.rows = newTable("row:", s.Rows, s.RowSize, &a.tally, staleValues)
-	a.pages = newTable("page:", tagCount*pagesPerTag, pageSize, &a.tally, stalePages)
+	a.rows = newTable("row:", s.Names, s.Rows, s.RowSize, &a.tally, staleValues)
+	a.pages = newTable("page:", s.Names, tagCount*pagesPerTag, pageSize, &a.tally, stalePages)
 	a.tally.begin()
 
 	return a
@@ -83,6 +87,8 @@ func (a *application) serve(ctx context.Context, r request) error {
 		return a.useToken(ctx, &a.logins[r.number], r.deletes)
 	case r.kind == lock:
 		return a.useToken(ctx, &a.locks[r.number], r.deletes)
+	case r.kind == crawl:
+		return a.crawl(ctx)
 	case r.kind == increment:
 		return a.increment(ctx, r.number)
 	case r.kind == page && r.deletes:

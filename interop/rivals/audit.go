@@ -105,6 +105,7 @@ func (a *application) replaceTokens(ctx context.Context, client *redis.ClusterCl
 			}
 			for _, t := range batch {
 				t.write = written
+				a.noteUse(t, written.at)
 			}
 		}
 	}
@@ -128,6 +129,9 @@ func (a *application) audit(ctx context.Context, client *redis.ClusterClient, p 
 
 	for _, t := range a.tokens() {
 		a.auditToken(t, found)
+		if a.promised(t) {
+			p.Promised++
+		}
 	}
 	for i := range a.tags {
 		if !found[a.tags[i].key()] {

@@ -9,7 +9,6 @@ import (
 	"io"
 	"log"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -96,7 +95,7 @@ func (c comparer) study(ctx context.Context, s study, runs int, resume bool, std
 }
 
 func (c comparer) measure(ctx context.Context, s study, who contender, seed int) error {
-	args := append(strings.Fields(s.flags+" "+who.flags), "-seed", strconv.Itoa(seed), "-ringcache", c.ringcache, "-valkey", c.valkey)
+	args := append(s.args(who, seed), "-ringcache", c.ringcache, "-valkey", c.valkey)
 	if who.bestOf != nil {
 		policy, err := c.betterPolicy(who.bestOf)
 		if err != nil {

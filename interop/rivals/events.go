@@ -20,6 +20,7 @@ type event struct {
 	// script returns when all members run and the cluster has settled. The traffic goes on meanwhile.
 	script      func(*run, context.Context) error
 	adds        int     // machines
+	away        int     // machines whose keys the others take, if only for a time
 	plainWrites float64 // see requests
 }
 
@@ -28,18 +29,18 @@ var usualEvents = []string{"bulk", "rolling", "in-place", "join", "drain", "free
 
 var events = map[string]event{
 	"bulk":     {script: (*run).bulk},
-	"rolling":  {script: (*run).rolling},
+	"rolling":  {script: (*run).rolling, away: 1},
 	"in-place": {script: func(r *run, ctx context.Context) error { return r.cluster.RestartInPlace(ctx) }},
 	"join":     {script: func(r *run, ctx context.Context) error { return r.cluster.Join(ctx) }, adds: 1},
-	"drain":    {script: func(r *run, ctx context.Context) error { return r.cluster.Drain(ctx, r.victim) }, adds: -1},
-	"freeze":   {script: (*run).freeze},
-	"kill":     {script: (*run).kill},
-	"silent":   {script: (*run).silent},
+	"drain":    {script: func(r *run, ctx context.Context) error { return r.cluster.Drain(ctx, r.victim) }, adds: -1, away: 1},
+	"freeze":   {script: (*run).freeze, away: 1},
+	"kill":     {script: (*run).kill, away: 1},
+	"silent":   {script: (*run).silent, away: 1},
 
-	"bulk-kill":   {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, 0) }},
-	"stall-kill":  {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, stallLength) }},
-	"freeze-kill": {script: (*run).killAfterFreeze},
-	"join-kill":   {script: (*run).killInJoin, adds: 1},
+	"bulk-kill":   {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, 0) }, away: 1},
+	"stall-kill":  {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, stallLength) }, away: 1},
+	"freeze-kill": {script: (*run).killAfterFreeze, away: 1},
+	"join-kill":   {script: (*run).killInJoin, adds: 1, away: 1},
 
 	"overload":      {script: (*run).onlyOverload},
 	"overload-join": {script: (*run).joinInOverload, adds: 1},

@@ -62,8 +62,8 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 		fmt.Fprintf(stderr, "%v\nThe results go to %s.\n", s, folder)
 
 		o.offer = 0
-		for _, product := range products {
-			if (o.only == "" || o.only == product) && ctx.Err() == nil {
+		for _, product := range o.only {
+			if ctx.Err() == nil {
 				failures = append(failures, o.runAndSave(ctx, s, product, progress))
 			}
 		}

@@ -22,7 +22,7 @@ const shortened = "-peace 15s -watch 5s -away 12s -settle 30s -warm 200000"
 
 type options struct {
 	settings []setting // each gets one cluster of each product
-	only     string
+	only     []string  // products
 	binaries map[string]*string
 	records  recordSets
 	dir      string
@@ -37,8 +37,10 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	o := &options{binaries: map[string]*string{
 		ringcache: flags.String(ringcache, "ringcache", "the executable of ring-cache"),
 		valkey:    flags.String(valkey, "valkey-server", "the executable of Valkey"),
+		earlier:   flags.String(earlier, "", "another executable of ring-cache, which also runs, without the profile"),
 	}}
-	choiceVar(flags, &o.only, "only", "run one product", products)
+	o.binaries[production] = o.binaries[ringcache]
+	only := flags.String("only", "", "run only these, a list of "+strings.Join(products, ", "))
 	flags.StringVar(&o.dir, "dir", "rivals", "directory for results and pictures")
 	flags.BoolVar(&o.report, "report", false, "run nothing, and print all results in -dir")
 	short := flags.Bool("short", false, "change the defaults to "+shortened)
@@ -57,6 +59,10 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	}
 	if flags.NArg() > 0 {
 		return nil, fmt.Errorf("%q is no flag; -h lists them", flags.Arg(0))
+	}
+
+	if err := o.choose(*only); err != nil {
+		return nil, err
 	}
 
 	if s.Records != "" {
@@ -85,6 +91,25 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	return o, nil
 }
 
+// choose takes the products of a list, or else all that have an executable.
+func (o *options) choose(list string) error {
+	o.only = strings.Split(list, ",")
+	if list == "" {
+		o.only = slices.Clone(products)
+		if *o.binaries[earlier] == "" {
+			o.only = slices.DeleteFunc(o.only, func(product string) bool { return product == earlier })
+		}
+	}
+
+	for _, product := range o.only {
+		if !slices.Contains(products, product) {
+			return fmt.Errorf("-only has %q; choose from %s", product, strings.Join(products, ", "))
+		}
+	}
+
+	return nil
+}
+
 func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.Uint64Var(&s.Seed, "seed", 0, "draws what no flag fixes (default: a new one)")
 	flags.IntVar(&s.RowSize, "row-size", 0, "mean bytes of a row")
@@ -99,8 +124,14 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Rate, "rate", 0, "requests a second")
 	flags.IntVar(&s.Writes, "writes", 0, "% of the requests for rows that write")
 
+	flags.BoolVar(&s.Varied, "varied", true, "also draw names, crawlers and the number of logins; false gives numbers, none and 6000")
+	choiceVar(flags, &s.Names, "names", "how rows and pages are named", workload.NameKinds)
+	choiceVar(flags, &s.LoginPrefix, "login-prefix", "how sessions are named", loginPrefixes)
+	choiceVar(flags, &s.Crawlers, "crawlers", "how many requests get a session that is never read", crawlerCounts)
+	flags.IntVar(&s.LoginBytes, "login-bytes", 0, "% of the memory that logins take, or of the data if that is less")
+
 	flags.IntVar(&s.Rows, "rows", 0, "number of rows, in place of -fits")
-	flags.IntVar(&s.Logins, "logins", 6000, "number of logins")
+	flags.IntVar(&s.Logins, "logins", 0, "number of logins, in place of -login-bytes")
 	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
 	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
 	flags.BoolVar(&s.Rewarm, "rewarm", false, "repeat those reads before an event if the cluster is no longer full")
@@ -153,7 +184,8 @@ func (s setting) check() error {
 		within("rate", s.Rate, 0, 200_000),
 		within("writes", s.Writes, 0, 100),
 		within("fits", s.Fits, 0, 100_000),
-		within("logins", s.Logins, 1, 1_000_000),
+		within("logins", s.Logins, 0, 1_000_000),
+		within("login-bytes", s.LoginBytes, 0, 50),
 		within("locks", s.Locks, 1, 1_000_000),
 		within("warm", s.Warm, 0, 1_000_000_000),
 		within("bulk", s.Bulk, 1, 200),

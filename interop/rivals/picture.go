@@ -20,7 +20,7 @@ text { font: 12px system-ui, sans-serif; fill: #5b6675 }
 .grid { stroke: #dde2e8 } .event { stroke: #5b6675; stroke-dasharray: 3 3 }
 polyline { fill: none; stroke: currentColor; stroke-width: 1.6; stroke-linejoin: round }
 tspan { fill: currentColor; font-weight: 600 }
-.ringcache { color: #1f66b0 } .valkey { color: #d2601a }
+.ringcache { color: #1f66b0 } .valkey { color: #d2601a } .production { color: #23855a } .earlier { color: #8a7fa8 }
 </style>
 <rect width="100%" height="100%" fill="#fff"/>
 `

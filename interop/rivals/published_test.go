@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -60,7 +59,7 @@ func checkSettings(t *testing.T, o outcome) {
 		}
 
 		for i, r := range o.runs[who.name] {
-			args := append(strings.Fields(o.flags+" "+who.flags), "-seed", strconv.Itoa(firstSeed+i), "-valkey-policy", r.Setting.ValkeyPolicy)
+			args := append(o.args(who, firstSeed+i), "-valkey-policy", r.Setting.ValkeyPolicy)
 			today, err := parseOptions(args, io.Discard)
 			if err != nil || today.settings[0] != r.Setting {
 				t.Errorf("%s, run %d of %s has other settings than the study (%v); measure it again", o.name, 1+i, who.name, err)

@@ -99,7 +99,7 @@ func countUntrained(ctx context.Context, client *redis.ClusterClient) (int64, er
 	return without.Load(), err
 }
 
-func (r *run) compresses() bool { return r.records != nil && r.result.Product == ringcache }
+func (r *run) compresses() bool { return r.records != nil && r.result.Product != valkey }
 
 // noteTrainings remarks on dictionaries other than those from train. They have seen the measured
 // records, which repeat, and so flatter the result.

@@ -8,7 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
-var labels = map[string]string{ringcache: "ring-cache", valkey: "Valkey"}
+var labels = map[string]string{ringcache: "ring-cache", production: "ring-cache with the profile", earlier: "earlier ring-cache", valkey: "Valkey"}
 
 // comparison is the results of one setting, in the order of products.
 type comparison []*result
@@ -65,6 +65,7 @@ func (results comparison) print(w io.Writer) {
 	results.table(w, 1, trafficColumns) // the fill has costs only
 	results.table(w, 1, lossColumns)
 	fmt.Fprintln(w, "\nIn brackets are the losses that `WAIT` had confirmed.")
+	results.classes(w)
 	results.table(w, 0, costColumns)
 	results.ratios(w)
 	results.overloads(w)
@@ -76,6 +77,16 @@ func (results comparison) print(w io.Writer) {
 		}
 	}
 	fmt.Fprintln(w)
+}
+
+// of returns nil if a product has not run.
+func (results comparison) of(product string) *result {
+	for _, r := range results {
+		if r.Product == product {
+			return r
+		}
+	}
+	return nil
 }
 
 // periods is how many the longest run has. One that failed has fewer.
@@ -114,14 +125,16 @@ func (results comparison) table(w io.Writer, first int, columns []column) {
 }
 
 func (results comparison) ratios(w io.Writer) {
-	if len(results) < 2 {
+	ring := results.of(ringcache)
+	rival := results.of(valkey)
+	if ring == nil || rival == nil {
 		return
 	}
 
 	fmt.Fprintln(w, "\n| ring-cache over Valkey | CPU a request | bytes between nodes a request |\n|---|--:|--:|")
-	for i := range min(len(results[0].Periods), len(results[1].Periods)) {
-		ours := results[0].Periods[i]
-		theirs := results[1].Periods[i]
+	for i := range min(len(ring.Periods), len(rival.Periods)) {
+		ours := ring.Periods[i]
+		theirs := rival.Periods[i]
 		fmt.Fprintf(w, "| %s | %s | %s |\n", ours.Name, ratio(ours.microsEach(), theirs.microsEach()), ratio(ours.bytesEach(), theirs.bytesEach()))
 	}
 }

@@ -13,6 +13,12 @@ const (
 	pageShare    = 0.05
 )
 
+// Crawlers keep no cookies, so each of their requests leaves a session. Many make ten for each login of a user.
+var (
+	crawlerCounts = []string{"none", "few", "many"}
+	crawlerShares = map[string]float64{"few": 0.01, "many": 0.03}
+)
+
 // The share of each kind's requests that deletes.
 const (
 	updateShare     = 0.1 // of the writes of rows
@@ -34,6 +40,7 @@ const (
 	lock      kind = "lock"
 	increment kind = "increment"
 	page      kind = "page"
+	crawl     kind = "crawl"
 )
 
 type request struct {
@@ -77,6 +84,8 @@ func (r *requests) next() request {
 		return request{increment, r.random.IntN(counterCount), false}
 	case which < loginShare+lockShare+counterShare+pageShare:
 		return request{page, r.random.IntN(tagCount * pagesPerTag), action < invalidateShare}
+	case which >= 1-crawlerShares[r.Crawlers]:
+		return request{kind: crawl}
 	case action < writes*(1-updateShare):
 		return request{overwrite, r.row(), false}
 	}

@@ -36,7 +36,9 @@ type period struct {
 	P99         time.Duration   `json:"p99_ns"`
 	Longest     time.Duration   `json:"longest_ns"`
 	Lag         time.Duration   `json:"sent_late_ns"`
-	Confirmed   int             `json:"confirmed_logins_and_locks"` // at the start
+	Confirmed   int             `json:"confirmed_logins_and_locks"`    // at the start
+	Promised    int             `json:"logins_within_quota,omitempty"` // confirmed ones, at the end
+	ClassUse    float64         `json:"percent_of_quota,omitempty"`    // on the fullest node, at the end
 	Sampled     int             `json:"sampled_rows"`
 	Kept        int             `json:"kept_rows"`
 	KeysBefore  int             `json:"keys_before"`

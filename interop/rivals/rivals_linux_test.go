@@ -37,7 +37,7 @@ func TestWholeRuns(t *testing.T) {
 	binary := binarytest.Path(t)
 
 	t.Run("starved", func(t *testing.T) { starve(t, binary) })
-	for _, product := range products {
+	for _, product := range []string{production, valkey} { // starve runs without the profile
 		t.Run(product, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
@@ -98,6 +98,9 @@ func checkRun(t *testing.T, folder string) {
 	if len(kill.Steps) != 2 || kill.Confirmed == 0 || kill.Kept == 0 || kill.Counts[lostLogins.confirmed()] > 0 {
 		t.Errorf("steps %v, %d confirmed, %d kept, examples %q", kill.Steps, kill.Confirmed, kill.Kept, kill.Examples)
 	}
+	if results[0].Product == production && (kill.Promised == 0 || kill.ClassUse == 0) {
+		t.Errorf("%d logins are within the quota, of which %g %% are used", kill.Promised, kill.ClassUse)
+	}
 	if kill.CPU <= 0 || kill.PeerBytes == 0 || kill.Resident == 0 {
 		t.Errorf("the kill cost %+v", kill.cost)
 	}
@@ -143,6 +146,8 @@ func plantAndCount(t *testing.T, app *application) {
 	var p period
 	must(t, app.prepare(ctx, app.client, &p))
 	app.Replicas = 1
+	app.sessions.room = 11
+	serve(request{kind: crawl})
 	serve(request{login, 0, true}, request{lock, 5, true}, request{row, 7, true}, request{increment, 0, false}, request{increment, 0, false})
 
 	_, err := app.client.Pipelined(ctx, func(behindItsBack redis.Pipeliner) error {
@@ -164,7 +169,7 @@ func plantAndCount(t *testing.T, app *application) {
 	must(t, app.audit(ctx, app.client, new(period)))
 
 	for c, want := range map[counter]int{
-		lostLogins: 2, lostLogins.confirmed(): 1,
+		lostLogins: 2, lostLogins.confirmed(): 1, lostPromised: 1, crawled: 1,
 		lostLocks: 2, lostLocks.confirmed(): 2,
 		lostTagSets: 2, lostTagSets.confirmed(): 2,
 		countersBack: 1, staleValues: 2, stalePages: 1, wrongValues: 1, failedRequests: 0,

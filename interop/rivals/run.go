@@ -16,11 +16,13 @@ import (
 )
 
 const (
-	ringcache = "ringcache"
-	valkey    = "valkey"
+	ringcache  = "ringcache"
+	valkey     = "valkey"
+	production = "production" // ring-cache with that profile
+	earlier    = "earlier"    // another executable of ring-cache
 )
 
-var products = []string{ringcache, valkey}
+var products = []string{ringcache, production, earlier, valkey}
 
 // The periods that are no events.
 const (
@@ -105,7 +107,9 @@ func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
 		return drill.StartValkey(ctx, layout)
 	}
 
-	if r.Replicas > 0 {
+	if r.result.Product == production {
+		layout.Flags = r.profileFlags()
+	} else if r.Replicas > 0 {
 		layout.Flags = []string{"--after-crash", "keep"}
 	}
 	if r.compresses() {
@@ -160,6 +164,7 @@ func (r *run) live(ctx context.Context, name string, watch time.Duration) error 
 	}
 
 	event := events[name]
+	r.app.sessions.room = r.sessionRoom(event)
 	err := r.measure(func() error {
 		stop := r.send(ctx, newRequests(r.setting, len(r.result.Periods), event.plainWrites))
 		defer stop()
@@ -230,6 +235,7 @@ func (r *run) finish(ctx context.Context) (err error) {
 		return err
 	}
 	p.Keys = servedKeys(p.Servers)
+	_, p.ClassUse = classUse(p.Servers)
 	r.noteTrainings()
 
 	return nil

@@ -8,11 +8,16 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
 // rowOverhead stands for a row's key and bookkeeping. It is the same for both products, so that
 // they get the same rows.
 const rowOverhead = 50
+
+// plainLogins is their number unless it is given or drawn.
+const plainLogins = 6000
 
 // setting is all that decides a run, apart from the product. Results of equal settings are compared.
 type setting struct {
@@ -32,6 +37,13 @@ type setting struct {
 	Writes      int     `json:"writes_percent"`
 	Fits        int     `json:"fits_percent"`
 	Events      string  `json:"events"`
+
+	// It draws these only if Varied is set.
+	Varied      bool   `json:"varied,omitempty"`
+	Names       string `json:"names,omitempty"`
+	LoginPrefix string `json:"login_prefix,omitempty"`
+	Crawlers    string `json:"crawlers,omitempty"`
+	LoginBytes  int    `json:"login_percent,omitempty"`
 
 	Rows    int    `json:"rows"`
 	Logins  int    `json:"logins"`
@@ -88,6 +100,14 @@ func (s setting) drawn() setting {
 	s.Fits = cmp.Or(s.Fits, between(30, 250, 1))
 	s.Events = cmp.Or(s.Events, drawOrder(random))
 
+	if s.Varied {
+		s.Names = cmp.Or(s.Names, oneOf(workload.NameKinds))
+		s.LoginPrefix = cmp.Or(s.LoginPrefix, oneOf(loginPrefixes))
+		s.Crawlers = cmp.Or(s.Crawlers, oneOf(crawlerCounts))
+		s.LoginBytes = cmp.Or(s.LoginBytes, 1+random.IntN(20))
+	}
+	s.Logins = cmp.Or(s.Logins, s.bytes()*s.LoginBytes/max(100, s.Fits)/s.sessionBytes(), plainLogins)
+
 	logins := s.Logins * (s.LoginSize + rowOverhead)
 	if s.Rows == 0 {
 		s.Rows = max(1000, (s.bytes()*100/s.Fits-logins)/(s.RowSize+rowOverhead))
@@ -129,6 +149,8 @@ func (s setting) String() string {
 	item("Cluster: %d machines of %d MiB, `replicas: %d`", s.Machines, s.Memory, s.Replicas)
 	item("Rows: %s of %d B, Zipf %.2f, %s", grouped(s.Rows), s.RowSize, s.Zipf, s.Popularity)
 	item("Logins: %s of %d B by `%s`, renewed by `%s`", grouped(s.Logins), s.LoginSize, s.LoginForm, s.Renewal)
+	item("Names: rows by %s; logins as `%s*`, with %.0f %% of the memory; %g %% of the requests are crawlers'",
+		cmp.Or(s.Names, "numbers"), s.sessionPrefix(), share(s.Logins*s.sessionBytes(), s.bytes()), 100*crawlerShares[s.Crawlers])
 	item("Locks: %s by `%s`; counters by `%s`; tags by `%s`", grouped(s.Locks), s.LockForm, s.CounterForm, s.TagForm)
 	item("Traffic: %s requests a second, %d %% writes", grouped(s.Rate), s.Writes)
 	item("Events: %s", strings.ReplaceAll(s.Events, ",", ", "))

@@ -13,10 +13,11 @@ func TestSeedsDrawWithinTheRangesAndAFlagChangesNothingElse(t *testing.T) {
 	orders := map[string]bool{}
 
 	for seed := range uint64(seeds) {
-		open := setting{Seed: seed, Machines: 3, Memory: 128, Replicas: 2, Logins: 6000, Locks: 900, Watch: 1e9}
+		open := setting{Seed: seed, Machines: 3, Memory: 128, Replicas: 2, Varied: true, Locks: 900, Watch: 1e9}
 		s := open.drawn()
 		for _, err := range []error{within("row-size", s.RowSize, 100, 8000), within("zipf", s.Zipf, 0.7, 1.1),
-			within("rate", s.Rate, 2000, 8000), within("writes", s.Writes, 5, 50), within("fits", s.Fits, 30, 250), s.checkEvents()} {
+			within("rate", s.Rate, 2000, 8000), within("writes", s.Writes, 5, 50), within("fits", s.Fits, 30, 250),
+			within("login-bytes", s.LoginBytes, 1, 20), s.checkEvents()} {
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
@@ -28,14 +29,16 @@ func TestSeedsDrawWithinTheRangesAndAFlagChangesNothingElse(t *testing.T) {
 
 		open.Zipf = 1
 		s.Zipf = 1
+		open.Names = "words"
+		s.Names = "words"
 		if open.drawn() != s {
-			t.Fatalf("-zipf turns\n%v\ninto\n%v", s, open.drawn())
+			t.Fatalf("-zipf and -names turn\n%v\ninto\n%v", s, open.drawn())
 		}
 
 		ours := newRequests(&s, 3, 0)
 		theirs := newRequests(&s, 3, 0)
 		for range 100 {
-			if r := ours.next(); r != theirs.next() || r.number < 0 || r.number >= s.Rows {
+			if r := ours.next(); r != theirs.next() || r.number < 0 || r.number >= max(s.Rows, s.Logins) {
 				t.Fatalf("seed %d: %v is out of range, or differs between the products", seed, r)
 			}
 		}
@@ -76,7 +79,7 @@ func TestBadFlagsAreNamed(t *testing.T) {
 		"-zipf NaN":           "-zipf is NaN",
 		"-rows 5":             "-rows is 5",
 		"-short -watch 0s":    "-watch is 0s",
-		"-only redis":         "one of ringcache, valkey",
+		"-only redis":         "choose from ringcache, production",
 		"-report -dir absent": "has no results",
 		"kill":                "is no flag",
 	} {

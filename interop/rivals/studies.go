@@ -1,11 +1,21 @@
 package main
 
+import (
+	"strconv"
+	"strings"
+)
+
 // study is a group of clusters whose results stand side by side in the manual.
 type study struct {
 	name       string
 	flags      string // of all its contenders
 	contenders []contender
 	figures    []figure // of each period
+}
+
+// args are the flags of one run. All have the same names and number of logins, and no crawlers, because the manual shows medians.
+func (s study) args(who contender, seed int) []string {
+	return append(strings.Fields(s.flags+" "+who.flags), "-varied=false", "-seed", strconv.Itoa(seed))
 }
 
 // contender is one column of a study.

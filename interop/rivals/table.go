@@ -17,6 +17,7 @@ import (
 // cache's doing, and not the race between a fill and a delete that every such application has.
 type table struct {
 	prefix   string
+	names    string // one of workload.NameKinds
 	meanSize int
 	records  recordSets // if not nil, they are the values
 	checker  *checker.Checker
@@ -29,8 +30,8 @@ type table struct {
 
 const sampleSize = 20_000
 
-func newTable(prefix string, count, meanSize int, tally *tally, old counter) *table {
-	t := &table{prefix: prefix, meanSize: meanSize, checker: checker.New(checker.Options{Keys: count}), tally: tally, old: old}
+func newTable(prefix, names string, count, meanSize int, tally *tally, old counter) *table {
+	t := &table{prefix: prefix, names: names, meanSize: meanSize, checker: checker.New(checker.Options{Keys: count}), tally: tally, old: old}
 	t.stride = 1 + count/sampleSize
 	t.sample = make([]atomic.Int32, 1+(count-1)/t.stride)
 	return t
@@ -50,16 +51,16 @@ func (t *table) watch(number int, state int32) {
 	}
 }
 
-func (t *table) key(number int) string { return t.prefix + strconv.Itoa(number) }
+func (t *table) key(number int) string { return t.prefix + workload.Name(t.names, number) }
 
 // value has between a half and one and a half times the mean size. With one size for all, the
-// allocators' size classes would decide the comparison.
+// allocators' size classes would decide the comparison. The kind of names does not change it.
 func (t *table) value(write checker.Write) []byte {
 	if t.records != nil {
 		return t.records.value(write.Key, write.Version)
 	}
 
-	size := t.meanSize/2 + int(workload.Hash(t.key(write.Key))%uint64(t.meanSize))
+	size := t.meanSize/2 + int(workload.Hash(t.prefix+strconv.Itoa(write.Key))%uint64(t.meanSize))
 	return checker.AppendValue(make([]byte, 0, size), checker.Value{Key: uint64(write.Key), Version: write.Version}, size)
 }
 

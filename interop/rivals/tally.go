@@ -18,6 +18,8 @@ const (
 	misses         counter = "misses"
 	failedRequests counter = "failed_requests"
 	lostLogins     counter = "lost_logins"
+	lostPromised   counter = "lost_logins_within_quota" // and confirmed
+	crawled        counter = "sessions_of_crawlers"
 	lostLocks      counter = "locks_granted_twice"
 	lostTagSets    counter = "lost_tag_sets"
 	countersBack   counter = "counters_set_back"

@@ -5,32 +5,57 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
 // token is a login or a lock: a key that only the cache has, so that its loss cannot be made good.
 type token struct {
 	kind   kind
 	number int
+	prefix string // with one, the key is a framework's, with a random ID
 
 	busy sync.Mutex // never waited for: a user who waits for an answer sends nothing more
 	// generation gives each login or lock a key of its own. A delete that timed out may still arrive,
 	// and must not look like the loss of the next one.
 	generation int
 	write      receipt
-	deleted    []string // earlier keys whose deletes were acknowledged, and which must stay away
-	doubtful   int      // a generation with a failed write, which may yet arrive after the delete
+	used       time.Time // see recency
+	deleted    []string  // earlier keys whose deletes were acknowledged, and which must stay away
+	doubtful   int       // a generation with a failed write, which may yet arrive after the delete
 }
 
-func newTokens(kind kind, count int) []token {
+func newTokens(kind kind, prefix string, count int) []token {
 	tokens := make([]token, count)
 	for i := range tokens {
 		tokens[i].kind = kind
 		tokens[i].number = i
+		tokens[i].prefix = prefix
 	}
 	return tokens
 }
 
-func (t *token) key() string { return fmt.Sprintf("%s:%d:%d", t.kind, t.number, t.generation) }
+func (t *token) key() string {
+	if t.prefix != "" {
+		const generations = 1 << 24
+		return t.prefix + workload.SessionID(t.number*generations+t.generation)
+	}
+	return fmt.Sprintf("%s:%d:%d", t.kind, t.number, t.generation)
+}
+
+// crawl stores a session that looks like a login, and that nobody asks for again.
+func (a *application) crawl(ctx context.Context) error {
+	key := a.sessionPrefix() + workload.SessionID(-int(a.crawls.Add(1)))
+	if _, err := a.storeLogin(key, true).send(ctx, a.client); err != nil {
+		return err
+	}
+
+	a.sessions.move(time.Time{}, time.Now())
+	a.tally.add(crawled, 1)
+
+	return nil
+}
 
 func (a *application) createToken(t *token) commands {
 	if t.kind == login {
@@ -65,6 +90,9 @@ func (a *application) useToken(ctx context.Context, t *token, ends bool) (err er
 	if !t.write.stored {
 		t.generation++
 		t.write, err = a.writeAndWait(ctx, t.key(), a.createToken(t))
+	}
+	if err == nil {
+		a.noteUse(t, time.Now())
 	}
 	return err
 }
@@ -106,6 +134,7 @@ func (a *application) endToken(ctx context.Context, t *token) error {
 	}
 
 	t.write = receipt{}
+	a.noteUse(t, time.Time{})
 	_, err := end.send(ctx, a.client)
 	if err == nil && t.doubtful != t.generation {
 		t.deleted = append(t.deleted, t.key())
@@ -118,6 +147,10 @@ func (a *application) loseToken(t *token) {
 	losses := lostLocks
 	if t.kind == login {
 		losses = lostLogins
+	}
+
+	if a.promised(t) {
+		a.tally.note(lostPromised, fmt.Sprintf("%s, used %.1f s before", t.key(), time.Since(t.used).Seconds()))
 	}
 
 	a.tally.lose(losses, t.key(), t.write)

@@ -26,7 +26,7 @@ func TestEvictionKeepsUpWithExactLRUAndLFU(t *testing.T) {
 	var all []outcome
 	for _, seed := range seeds(t, loads) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			l := draw(seed, 1)
+			l := draw(seed, 1, siteOf(seed))
 			t.Logf("%v\n%d requests in %v, %d shards", l, len(l.requests), l.length, l.shards)
 
 			n := newNode(t, l, seed)

@@ -48,6 +48,9 @@ type habit struct {
 	renew   string // follows ask
 	release string // follows the last ask; only locks have it
 	watched bool   // a watchdog asks for the lock while it is held
+
+	fields    int  // bytes of a session's hash beside the value
+	ownPrefix bool // a session's prefix depends on the application, so the profile cannot know it
 }
 
 // create is the first use of a key.
@@ -89,7 +92,7 @@ var loginHabits = []habit{
 		ask:   "GET $k",
 	},
 	{
-		name: "Laravel", key: "laravel_database_laravel_cache_:%040x", ttl: 7200,
+		name: "Laravel", key: "laravel_database_laravel_cache_:%040x", ttl: 7200, ownPrefix: true,
 		store: "SETEX $k $s $v",
 		ask:   "GET $k",
 		renew: "SETEX $k $s $v",
@@ -101,7 +104,7 @@ var loginHabits = []habit{
 		renew: "EXPIRE $k $s",
 	},
 	{
-		name: "Spring Session", key: "spring:session:sessions:%036x", ttl: 1800,
+		name: "Spring Session", key: "spring:session:sessions:%036x", ttl: 1800, fields: 120,
 		store: "HMSET $k creationTime $at lastAccessedTime $at maxInactiveInterval $s sessionAttr:SPRING_SECURITY_CONTEXT $v; PEXPIREAT $k $at",
 		ask:   "HGETALL $k",
 		renew: "EXISTS $k; HMSET $k lastAccessedTime $at; PEXPIREAT $k $at",

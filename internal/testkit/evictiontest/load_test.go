@@ -10,12 +10,18 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
 var seedList = flag.String("seeds", "", "the loads to play, such as 3,20-40")
 
 // seeds returns those of the flag, or else the first n.
 func seeds(tb testing.TB, n int) []int {
+	if *names != "" && (!*varied || !slices.Contains(workload.NameKinds, *names)) {
+		tb.Fatalf("-names is %q; it needs -varied, and one of %v", *names, workload.NameKinds)
+	}
+
 	list := *seedList
 	if list == "" {
 		list = fmt.Sprint("1-", n)
@@ -58,6 +64,7 @@ type load struct {
 	memory   int64
 	shards   int           // for the engine by itself; a process chooses its own
 	length   time.Duration // on an injected clock
+	sessions habit
 	requests []request
 	keys     int32
 	warmUp   int // requests
@@ -75,6 +82,7 @@ type author struct {
 	load
 	*rand.Rand
 
+	site    site
 	rows    habit
 	rowSize int     // the mean
 	spread  float64 // of the logarithm of the sizes
@@ -90,8 +98,8 @@ type author struct {
 func oneOf[T any](a *author, choices ...T) T { return choices[a.IntN(len(choices))] }
 
 // draw returns the load of a seed. scale multiplies its memory, keys and requests.
-func draw(seed, scale int) *load {
-	a := &author{Rand: rand.New(rand.NewPCG(uint64(seed), 1)), known: map[int]request{}, planned: map[int][]request{}}
+func draw(seed, scale int, s site) *load {
+	a := &author{site: s, Rand: rand.New(rand.NewPCG(uint64(seed), 1)), known: map[int]request{}, planned: map[int][]request{}}
 	subject := subjectOf(seed)
 	a.tell("seed %d: %s", seed, subject)
 
@@ -168,7 +176,7 @@ func (a *author) sizeAround(mean int) int {
 func (a *author) row(id int) request {
 	r, ok := a.known[id]
 	if !ok {
-		r = a.newKey(fmt.Sprintf(a.rows.key, id), a.sizeAround(a.rowSize))
+		r = a.newKey(a.spellKey(a.rows.key, id), a.sizeAround(a.rowSize))
 		a.known[id] = r
 	}
 	return r
@@ -177,7 +185,7 @@ func (a *author) row(id int) request {
 // fresh returns a key that has not been used before.
 func (a *author) fresh(name string, size int) request {
 	a.lastID++
-	return a.newKey(fmt.Sprintf(name, a.lastID), size)
+	return a.newKey(a.spellKey(name, a.lastID), size)
 }
 
 func (a *author) newKey(key string, size int) request {
@@ -195,10 +203,10 @@ func (a *author) sendAfter(steps int, f *form, r request) {
 	a.planned[a.step+steps] = append(a.planned[a.step+steps], r)
 }
 
-// sometimes adds an actor who acts in a share of the steps.
+// sometimes adds an actor who acts in a share of the steps, or several times in each if that is above 1.
 func (a *author) sometimes(share float64, act func()) {
 	a.actors = append(a.actors, func() {
-		if a.Float64() < share {
+		for left := share - a.Float64(); left > 0; left-- {
 			act()
 		}
 	})
@@ -335,11 +343,19 @@ func (a *author) addLogins(h habit) {
 	size := oneOf(a, 100, 300, 400, 1500)
 	longest := oneOf(a, 0.25, 0.5, 1)
 	returning := oneOf(a, 0.5, 0.8, 0.9)
-	a.tell("%v logins of %s of %d B for each read; %v click again within %v laps", rate, h.name, size, returning, longest)
 
 	h = a.outlasting(h, laps)
 	signIn := h.create()
 	click := h.use(login)
+	a.sessions = h
+
+	if a.site != (site{}) {
+		rate = a.sessionsPerRead(a.site.logins, size)
+		a.addCrawlers(signIn, size)
+		a.tell("rows are named by %s; logins bring %d %% of the bytes, and crawlers %d %%", a.site.names, a.site.logins, a.site.crawlers)
+	}
+	a.tell("%.3g logins of %s of %d B for each read; %v click again within %v laps", rate, h.name, size, returning, longest)
+
 	a.sometimes(rate, func() {
 		r := a.fresh(h.key, size+a.IntN(size/4))
 		a.send(signIn, r)
