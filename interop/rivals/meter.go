@@ -42,12 +42,12 @@ type meter struct {
 	err       error
 }
 
-func startMeter(ctx context.Context, cluster *drill.Machines) *meter {
+func startMeter(ctx context.Context, cluster *drill.Machines, every time.Duration) *meter {
 	m := &meter{cluster: cluster, counted: map[uint64]uint64{}}
 
 	// The sockets grow with the square of the machines. Listing those of 48 so often would take most of a core.
 	size := time.Duration(max(1, len(cluster.Members())/fewMachines))
-	m.stop = proc.Watch(ctx, size*size*sampleEvery, m.sample)
+	m.stop = proc.Watch(ctx, size*size*every, m.sample)
 
 	return m
 }

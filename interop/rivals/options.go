@@ -137,6 +137,7 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.BoolVar(&s.Rewarm, "rewarm", false, "repeat those reads before an event if the cluster is no longer full")
 	flags.IntVar(&s.Bulk, "bulk", 10, "size of a bulk load's keys, in % of the memory")
 	flags.StringVar(&s.Records, "records", "", "directory of files *.rec, whose records are the rows; ring-cache compresses them")
+	flags.BoolVar(&s.Coarse, "coarse", false, "save CPU for runs side by side; the counts hold, but latencies and costs do not")
 	flags.DurationVar(&s.Timeout, "timeout", 2*time.Second, "for an answer, and for the retries of a request")
 }
 

@@ -69,7 +69,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return nil
 	}
 
-	r.meter = startMeter(ctx, r.cluster)
+	r.meter = startMeter(ctx, r.cluster, r.interval(sampleEvery))
 	defer r.meter.stop()
 	r.app = newApplication(r.setting, r.cluster.Addrs())
 	defer r.app.close()
@@ -249,7 +249,7 @@ func (r *run) send(ctx context.Context, requests *requests) (stop func()) {
 	began := time.Now()
 	gap := time.Second / time.Duration(r.Rate)
 
-	stopTicks := proc.Watch(ctx, tick, func() {
+	stopTicks := proc.Watch(ctx, r.interval(tick), func() {
 		elapsed := time.Since(began)
 		r.period.Lag = max(r.period.Lag, elapsed-time.Duration(requests.count)*gap)
 

@@ -73,6 +73,7 @@ type setting struct {
 	Timeout time.Duration `json:"timeout_ns"`
 
 	Overload time.Duration `json:"overload_ns"`
+	Coarse   bool          `json:"coarse,omitempty"`
 }
 
 var popularities = []string{"steady", "shifting"}
@@ -137,6 +138,14 @@ func (s setting) events() []string {
 	return strings.Split(s.Events, ",")
 }
 
+// interval stretches one between two wake-ups under -coarse. At a low rate those cost more than the requests.
+func (s setting) interval(usual time.Duration) time.Duration {
+	if s.Coarse {
+		return 25 * usual
+	}
+	return usual
+}
+
 // bytes is the memory of all machines at the start.
 func (s setting) bytes() int { return s.Machines * s.Memory << 20 }
 
@@ -158,6 +167,9 @@ func (s setting) String() string {
 
 	if s.Millicores > 0 {
 		item("CPU limit: %d millicores a machine", s.Millicores)
+	}
+	if s.Coarse {
+		item("Requests come in bursts and costs are seldom sampled, so only the counts hold")
 	}
 	if s.TLS {
 		item("With TLS; only the start is measured")
