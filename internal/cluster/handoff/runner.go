@@ -320,6 +320,9 @@ func (r *Runner) remindLoop() {
 			r.start(r.b.Reminders())
 			r.start(r.b.askPartialAgain())
 			dropped, since := r.b.Tick()
+			if !r.b.lost.Empty() || !r.b.gained.Empty() || !r.b.later.Empty() {
+				r.rec.Moving()
+			}
 			r.rec.Tick(since)
 			if dropped {
 				r.changed.Notify()

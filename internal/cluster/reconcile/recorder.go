@@ -15,7 +15,7 @@ const (
 	diedFor = int64(time.Hour / time.Millisecond)
 	// leftFor is for one that left in good order: it may start again, at first alone.
 	leftFor = int64(10 * time.Minute / time.Millisecond)
-	// linger follows the last return: branches are merged by then.
+	// linger follows the last return, and the moves after it: branches are merged by then.
 	linger = int64(30 * time.Second / time.Millisecond)
 	// recent is what a full log keeps when it makes room for a new absence.
 	recent = int64(time.Minute / time.Millisecond)
@@ -184,6 +184,14 @@ func (r *Recorder) Borrow() {
 		r.begin(now)
 	}
 	r.loan = now + leftFor
+}
+
+// Moving says that slots have yet to come or go. A member that is back may need minutes for its own, and
+// their entries are judged by the list. So one that is being kept goes on; none begins.
+func (r *Recorder) Moving() {
+	if now := r.log.Now(); now < r.until {
+		r.until = now + linger
+	}
 }
 
 // Settled reports whether no member is missing or suspected, and nothing fades.
