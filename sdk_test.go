@@ -188,3 +188,38 @@ func TestHotAgeSparesTheDatabaseAtTheOwnerToo(t *testing.T) {
 		}
 	})
 }
+
+func BenchmarkLocalHit(b *testing.B) {
+	n, err := Open(Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer n.Close()
+
+	load := func(context.Context, string) ([]byte, error) { return make([]byte, 100), nil }
+	g, groupErr := NewGroup(n, "row", load)
+	c, _ := client.Open(b.Context(), client.Options{Node: n}) // NewCache refuses nil
+	typed, err := client.NewCache(c, client.CacheOptions[string, []byte]{Name: "row", Loader: client.LoaderFunc[string, []byte](load)})
+	if err = errors.Join(err, groupErr); err != nil {
+		b.Fatal(err)
+	}
+
+	keys := make([]string, 10_000)
+	for i := range keys {
+		keys[i] = fmt.Sprint("product-", i)
+		if err := g.Set(b.Context(), keys[i], make([]byte, 100)); err != nil {
+			b.Fatal(err)
+		}
+	}
+
+	for name, get := range map[string]LoadFunc{"group": g.Get, "typed": typed.Get} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				if _, err := get(b.Context(), keys[i%len(keys)]); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -92,6 +92,7 @@ func (s *store) pingUntilHeard(ctx context.Context, node string, b *breaker) {
 			s.breakers.report(permit{node: node}, alive, nil)
 			return
 		}
+		s.breakers.keepOnly(s.c.Nodes())
 		if ctx.Err() != nil || !s.breakers.trip(node, b, err) || !await.Sleep(ctx, breakerPause) {
 			return
 		}

@@ -284,7 +284,11 @@ func pastDeadline(ctx context.Context) bool {
 // suspect is pinged with the full timeout.
 func (s *store) watch(ctx context.Context) {
 	ping := resp.AppendCommandStrings(nil, "PING")
-	for tick := time.Tick(time.Second); ; {
+	var tick <-chan time.Time
+	if !s.pings { // pingUntilHeard does that work, so an idle program is not woken
+		tick = time.Tick(time.Second)
+	}
+	for {
 		select {
 		case <-ctx.Done():
 			return

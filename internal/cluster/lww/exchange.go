@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -88,7 +89,7 @@ func (m *Map[R]) fetch(ctx context.Context) {
 	others = slices.Concat(others[next:], others[:next])
 
 	// One that is starting too may have nothing yet.
-	slices.SortStableFunc(others, func(a, b topology.Member) int { return cmp.Compare(b.Presence(), a.Presence()) })
+	smallsort.Stable(others, func(a, b topology.Member) int { return cmp.Compare(b.Presence(), a.Presence()) })
 
 	for _, o := range others[:min(fetchTries, len(others))] {
 		if m.exchange(ctx, o.Addr(), nil) == nil || ctx.Err() != nil {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -140,7 +141,7 @@ func (t *tally) of(prefix string) *sum {
 }
 
 func (t *tally) heaviestFirst() []string {
-	return slices.SortedFunc(maps.Keys(t.byPrefix), func(a, b string) int {
+	return smallsort.Sorted(maps.Keys(t.byPrefix), func(a, b string) int {
 		return cmp.Or(cmp.Compare(t.byPrefix[b].bytes, t.byPrefix[a].bytes), cmp.Compare(a, b))
 	})
 }

@@ -1,9 +1,8 @@
 package compression
 
 import (
-	"slices"
-
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -40,7 +39,7 @@ func rulesOf(configured Setting, records []record) (all rules) {
 		all = append(all, rule{p, controlapi.RuleByConfig, ""})
 	}
 
-	slices.SortFunc(all, func(a, b rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
+	smallsort.Sort(all, func(a, b rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
 	return all
 }
 

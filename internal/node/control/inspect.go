@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/latency"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -217,7 +218,7 @@ func (s *Service) ownLogs() (out []controlapi.Logged) {
 				DB: int(e.DB), Client: e.Client, Name: e.Name})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b controlapi.Logged) int {
+	smallsort.Stable(out, func(a, b controlapi.Logged) int {
 		return cmp.Or(cmp.Compare(b.AtMS, a.AtMS), cmp.Compare(a.Kind, b.Kind))
 	})
 	return out

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
@@ -114,7 +115,7 @@ func (d *directory) twins(now moment) (twins []controlapi.TwinNode) {
 		}
 		twins = append(twins, t)
 	}
-	slices.SortFunc(twins, func(a, b controlapi.TwinNode) int { return cmp.Compare(a.Addr, b.Addr) })
+	smallsort.Sort(twins, func(a, b controlapi.TwinNode) int { return cmp.Compare(a.Addr, b.Addr) })
 	return twins
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
@@ -79,7 +80,7 @@ func (all uses) graced(r protection.Rule) (list []controlapi.GracedKeys) {
 		}
 	}
 
-	slices.SortFunc(list, func(a, b controlapi.GracedKeys) int {
+	smallsort.Sort(list, func(a, b controlapi.GracedKeys) int {
 		switch {
 		case a.Unsure == b.Unsure:
 			return strings.Compare(a.Keys, b.Keys)

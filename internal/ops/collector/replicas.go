@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/ops/history"
 )
@@ -66,7 +67,7 @@ func neighboursOf(members []diagnose.Member) (out []*diagnose.Member) {
 		}
 		return 2
 	}
-	slices.SortStableFunc(out, func(a, b *diagnose.Member) int { return nearness(a) - nearness(b) })
+	smallsort.Stable(out, func(a, b *diagnose.Member) int { return nearness(a) - nearness(b) })
 	return out
 }
 

@@ -3,9 +3,9 @@ package diagnose
 import (
 	"cmp"
 	"math"
-	"slices"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -133,9 +133,9 @@ func (s *draft) findMembers(today []Member) {
 			gone = append(gone, m)
 		}
 	}
-	slices.SortFunc(gone, func(a, b *member) int { return cmp.Compare(b.exit.AtMS, a.exit.AtMS) })
+	smallsort.Sort(gone, func(a, b *member) int { return cmp.Compare(b.exit.AtMS, a.exit.AtMS) })
 	s.all = append(s.all, gone[:min(len(gone), maxGone)]...)
-	slices.SortFunc(s.all, func(a, b *member) int { return cmp.Or(cmp.Compare(a.Addr, b.Addr), cmp.Compare(a.ID, b.ID)) })
+	smallsort.Sort(s.all, func(a, b *member) int { return cmp.Or(cmp.Compare(a.Addr, b.Addr), cmp.Compare(a.ID, b.ID)) })
 	sum := history.Row{Span: second}
 	for _, m := range s.all {
 		if m.Old {
@@ -172,7 +172,7 @@ func (s *draft) readStatus() {
 			}
 		}
 	}
-	slices.SortStableFunc(s.Changes, func(a, b change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
+	smallsort.Stable(s.Changes, func(a, b change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
 }
 
 // away reports whether the last word of a node is that it went.
@@ -238,7 +238,7 @@ func (s *draft) gauges() (out []watched) {
 		}
 		return name
 	}
-	slices.SortFunc(out, func(a, b watched) int { return cmp.Compare(key(a), key(b)) })
+	smallsort.Sort(out, func(a, b watched) int { return cmp.Compare(key(a), key(b)) })
 	return out
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
@@ -92,7 +93,7 @@ func (s *draft) links() []Link {
 			l.AgeingSlots, l.OwedSlots = l.AgeingSlots+own.AgeingSlots, l.OwedSlots+own.OwedSlots
 		}
 	}
-	slices.SortFunc(all, func(a, b Link) int { return cmp.Compare(a.Name, b.Name) })
+	smallsort.Sort(all, func(a, b Link) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -92,7 +93,7 @@ func (s *draft) judge() {
 	if len(s.found) == 0 {
 		s.found = append(s.found, *allWell(s))
 	}
-	slices.SortStableFunc(s.found, graver)
+	smallsort.Stable(s.found, graver)
 	s.TopFinding, s.Also = s.found[0], append(s.found[1:], s.Also...)
 }
 
@@ -127,7 +128,7 @@ func (s *draft) apply(r *rule) *Finding {
 	if len(all) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Or(graver(a, b), cmp.Compare(b.SinceMS, a.SinceMS)) })
+	smallsort.Stable(all, func(a, b Finding) int { return cmp.Or(graver(a, b), cmp.Compare(b.SinceMS, a.SinceMS)) })
 	f, subject := &all[0], Words{EN: all[0].Addr, ZH: all[0].Addr}
 	for _, other := range all {
 		f.Addrs = append(f.Addrs, other.Addr)

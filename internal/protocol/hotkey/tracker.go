@@ -3,12 +3,12 @@ package hotkey
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
@@ -123,7 +123,7 @@ func (t *Tracker) Tick(counts []Count, total int64) {
 		}
 		order = append(order, rank{key, l.Heat()})
 	}
-	slices.SortFunc(order, func(a, b rank) int { return cmp.Compare(b.heat, a.heat) })
+	smallsort.Sort(order, func(a, b rank) int { return cmp.Compare(b.heat, a.heat) })
 	t.top = nil
 	for _, k := range order[:min(len(order), 2*MaxKeys)] {
 		l := t.load(counted[k.key], total)
@@ -284,7 +284,7 @@ func (t *Tracker) Keys() (keys []Status) {
 	for _, e := range t.hot {
 		keys = append(keys, e.Status)
 	}
-	slices.SortFunc(keys, func(a, b Status) int { return cmp.Or(cmp.Compare(b.Heat(), a.Heat()), cmp.Compare(a.Key, b.Key)) })
+	smallsort.Sort(keys, func(a, b Status) int { return cmp.Or(cmp.Compare(b.Heat(), a.Heat()), cmp.Compare(a.Key, b.Key)) })
 	return keys
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
@@ -263,5 +264,5 @@ func (r Rule) String() string {
 
 // Sort puts rules into the order in which the first that fits a key is the narrowest.
 func Sort(rules []Rule) {
-	slices.SortFunc(rules, func(a, b Rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
+	smallsort.Sort(rules, func(a, b Rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
 }

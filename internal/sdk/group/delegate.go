@@ -97,7 +97,8 @@ func (g *Group) poll(key, ticket string, level int) *loader.Result[[]byte] {
 }
 
 func (g *Group) run(j *job, key, ticket string, level int) {
-	r := counted(g.Cache.Get(loader.WithNesting(g.ctx, level), key), &g.LocalHits)
+	r := g.Cache.Get(loader.WithNesting(g.ctx, level), key)
+	countHit(r.Source, &g.LocalHits)
 	g.mu.Lock()
 	j.result = &r
 	g.mu.Unlock()

@@ -61,6 +61,7 @@ func New(n Node, store loader.Store, o loader.Config[string, []byte], maxLoads, 
 	o.Key = func(key string) (string, error) { return key, nil }
 	o.Encode = func(dst, value []byte) ([]byte, error) { return append(dst, value...), nil }
 	o.Decode = func(b []byte) ([]byte, error) { return append([]byte{}, b...), nil }
+	o.Adopt = func(b []byte) []byte { return b }
 	g := &Group{node: n, jobs: map[string]*job{}}
 	load := o.Load
 	o.Load = func(ctx context.Context, key string) ([]byte, error) {
@@ -96,20 +97,26 @@ func (g *Group) Version() string { return g.Cache.Version }
 
 // Get returns the value of a key.
 func (g *Group) Get(ctx context.Context, key string) ([]byte, error) {
+	name, err := g.Cache.StoredKey(key)
+	if err != nil {
+		return nil, err
+	}
+
 	var r loader.Result[[]byte]
-	if g.owner(key) == "" {
-		r = counted(g.Cache.Get(ctx, key), &g.LocalHits)
+	if g.node.OwnerAddr(name) == "" {
+		g.Cache.GetStored(ctx, key, name, nil, &r)
+		countHit(r.Source, &g.LocalHits)
 	} else {
-		r = counted(g.Cache.GetWith(ctx, key, &g.remote), &g.PeerHits)
+		g.Cache.GetStored(ctx, key, name, &g.remote, &r)
+		countHit(r.Source, &g.PeerHits)
 	}
 	return r.Value, r.Err
 }
 
-func counted(r loader.Result[[]byte], hits *atomic.Uint64) loader.Result[[]byte] {
-	if r.Source == loader.FromCluster || r.Source == loader.FromNegative || r.Source == loader.FromCopy {
+func countHit(source loader.Event, hits *atomic.Uint64) {
+	if source == loader.FromCluster || source == loader.FromNegative || source == loader.FromCopy {
 		hits.Add(1)
 	}
-	return r
 }
 
 // hotKey leaves a key to the node's near cache once its owner has announced it.

@@ -55,6 +55,8 @@ type Config[K comparable, V any] struct {
 	Load     func(context.Context, K) (V, error)         // nil: never loads
 	LoadMany func(context.Context, []K) (map[K]V, error) // optional
 
+	// Adopt, if set, is Decode for bytes that nobody else has, which it need not copy.
+	Adopt func([]byte) V
 	// OnlyMany is as in Call.
 	OnlyMany bool
 	// Patient lets a caller without a deadline wait for LoadRate. MaxStale implies it.

@@ -59,27 +59,34 @@ type request[K comparable, V any] struct {
 // Get returns the value of a key, and loads it if need be.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) Result[V] { return c.GetWith(ctx, key, &c.own) }
 
-// GetWith is Get with the caller's own loader. It keeps its frame small: many callers wait here at
-// once, and the size of their stacks is much of what a hit costs.
+// GetWith is Get with the caller's own loader.
 func (c *Cache[K, V]) GetWith(ctx context.Context, key K, call *Call[K, V]) (r Result[V]) {
 	name, err := c.StoredKey(key)
 	r.Err = err
-	if err != nil {
-		return r
+	if err == nil {
+		c.GetStored(ctx, key, name, call, &r)
+	}
+	return r
+}
+
+// GetStored is GetWith for a caller that has the StoredKey; call may be nil. It keeps its frame small: many
+// callers wait here at once, and the size of their stacks is much of what a hit costs.
+func (c *Cache[K, V]) GetStored(ctx context.Context, key K, name string, call *Call[K, V], r *Result[V]) {
+	if call == nil {
+		call = &c.own
 	}
 	began := c.rt.now()
 	if k := c.hotKey(ctx, name); k != nil {
-		if c.getHot(ctx, k, key, name, call, &began, &r) {
-			return r
+		if c.getHot(ctx, k, key, name, call, &began, r) {
+			return
 		}
-	} else if c.keepsHot(call) && !c.Fresh(ctx) && c.fromMemory(name, began, &r) {
-		return r
+	} else if c.keepsHot(call) && !c.Fresh(ctx) && c.fromMemory(name, began, r) {
+		return
 	}
 	reply := c.rt.read(ctx, name, began.time, firstRead)
-	if !c.usualHit(name, call, &began, &reply, &r) {
-		c.resolve(ctx, key, name, call, began, &reply, nil, &r)
+	if !c.usualHit(name, call, &began, &reply, r) {
+		c.resolve(ctx, key, name, call, began, &reply, nil, r)
 	}
-	return r
 }
 
 // fromMemory answers for a key that is read often.
@@ -110,7 +117,9 @@ func (c *Cache[K, V]) usualHit(name string, call *Call[K, V], began *moment, rep
 	if c.stateAt(&e, r.Written, began.time) != fresh {
 		return false
 	}
-	if r.Value, err = c.Decode(e.body); err != nil {
+	if c.Adopt != nil && !c.remembers(call) {
+		r.Value = c.Adopt(e.body)
+	} else if r.Value, err = c.Decode(e.body); err != nil {
 		return false
 	}
 	if c.remembers(call) {

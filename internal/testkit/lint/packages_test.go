@@ -60,6 +60,8 @@ var Limits = []Limit{
 		Why: "scripts and transactions are bounded by their own work in one way"},
 	{Path: "internal/lib/retryset", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "failed deletes are kept in one way; when to repeat them is the caller's rule"},
+	{Path: "internal/lib/smallsort", NoGo: true,
+		Why: "an embedder's binary has one sort for all reports"},
 	{Path: "internal/lib/twogen", NoStd: []string{"net", "time", "context", "sync"}, NoGo: true,
 		Why: "bounded maps forget in one way, under the caller's lock"},
 	{Path: "internal/lib/glob", NoStd: []string{"net", "time", "context"}, NoGo: true,
