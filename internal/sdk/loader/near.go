@@ -38,7 +38,8 @@ func (c *Cache[K, V]) nearEntry(k *nearcache.Key) (e *nearcache.Entry, cached bo
 	if k == nil {
 		return nil, false
 	}
-	if e = k.Cached(); e != nil || !c.asksNear(k) {
+	e = k.Cached()
+	if e != nil || !c.asksNear(k) {
 		return e, e != nil
 	}
 	return k.Fetch(), false

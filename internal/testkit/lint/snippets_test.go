@@ -33,7 +33,7 @@ var snippetImports = map[string][]string{
 }
 
 // foreignImport is the one package whose names are not checked. A page shows its use for those who
-// come from it, and no module here depends on it.
+// come from it, and none of those modules depends on it.
 const foreignImport = "github.com/golang/groupcache"
 
 // snippetGiven is what fragments may take for granted. They may declare any of it again.
@@ -44,6 +44,8 @@ var (
 	ctx               context.Context
 	t                 *testing.T
 	c                 *client.Client
+	node              *ringcache.Node
+	httpServer        *http.Server
 	users             *client.Cache[int64, User]
 	db                interface{ User(context.Context, int64) (User, error) }
 	seeds, east, west []string
