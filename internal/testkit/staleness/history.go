@@ -6,6 +6,7 @@
 package staleness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,12 +24,13 @@ import (
 const Processes = 4
 
 // Rules give the keys of the load their levels.
-const Rules = "0:* pin level=0;1:* pin level=1;1t:* pin level=1t;2:* pin level=2;auto:* auto reads=200 level=1t"
+const Rules = "0:* pin level=0;1:* pin level=1;1t:* pin level=1t;2:* pin level=2;auto:* auto reads=200 level=1t;age:* pin age=300ms"
 
 var kinds = [...]struct {
 	name  string
 	bound time.Duration
-}{{"0", 0}, {"1", 600 * time.Millisecond}, {"1t", 100 * time.Millisecond}, {"2", time.Second}, {"auto", 600 * time.Millisecond}}
+}{{"0", 0}, {"1", 600 * time.Millisecond}, {"1t", 100 * time.Millisecond}, {"2", time.Second}, {"auto", 600 * time.Millisecond},
+	{"age", 300 * time.Millisecond}}
 
 const keys = len(kinds) * Processes
 
@@ -102,10 +104,16 @@ func (h *History) read(ctx context.Context, c *client.Client, key, burst int) {
 func (h *History) write(ctx context.Context, c *client.Client, key int) {
 	for next, more := 0, true; more; next, more = next+1, await.Sleep(ctx, rand.N(time.Second)) {
 		h.Acked[key] = append(h.Acked[key], 0)
+		var invalidated int64
+		if next%2 == 1 { // as with a database: from here on, earlier versions are old
+			if _, err := c.Remove(ctx, Key(key)); err == nil {
+				invalidated = time.Now().UnixNano()
+			}
+		}
 		if c.Set(ctx, Key(key), []byte(strconv.Itoa(next)), 0) != nil {
 			continue
 		}
-		h.Acked[key][next] = time.Now().UnixNano()
+		h.Acked[key][next] = cmp.Or(invalidated, time.Now().UnixNano())
 		if v, err := version(ctx, c, Key(key)); err == nil && v >= 0 && v < next && h.Acked[key][v] != 0 {
 			h.OwnMissed[key]++
 		}
