@@ -34,6 +34,9 @@ func TestOpenFailedWhileDiscoveryWasDown(t *testing.T) {
 			if n.Ready() == nil || n.n.Serving(0) {
 				t.Error("the node serves before it has joined")
 			}
+			if err := g.Clear(t.Context()); !errors.Is(err, ErrUnavailable) {
+				t.Errorf("Clear has reached nobody, and says %v", err)
+			}
 
 			if then == "stops" {
 				c.ok(n.Drain(t.Context()))

@@ -189,6 +189,27 @@ func TestHotAgeSparesTheDatabaseAtTheOwnerToo(t *testing.T) {
 	})
 }
 
+func TestOwnersHotAgeHidAnInvalidationFromItsAuthor(t *testing.T) {
+	withGroups(t, func(c *groupCluster) {
+		key := "{g:" + c.key("k", "a") + "}"
+		c.ok(c.sim.Do("a", "RING", "HOT", "RULE", "SET", "rows:* pin").Err())
+		owner := c.rows("a", new(error), GroupOptions{HotAge: 5 * time.Second})
+		other := c.rows("b", new(error), GroupOptions{})
+
+		c.ok(other.Set(c.Context(), key, []byte("old")))
+		for i := 0; owner.Stats().HotHits == 0; i++ {
+			if i == 20_000 {
+				c.Fatal("the owner keeps no answer")
+			}
+			<-time.After(time.Millisecond)
+			c.gets(owner, key, "old")
+		}
+
+		c.ok(other.Invalidate(c.Context(), key))
+		c.gets(other, key, "a")
+	})
+}
+
 func BenchmarkLocalHit(b *testing.B) {
 	n, err := Open(Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20})
 	if err != nil {

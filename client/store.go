@@ -326,6 +326,9 @@ func (s *store) Nodes(ctx context.Context) (nodes []string, err error) {
 		}
 		nodes = append(nodes, r.Nodes()...)
 	}
+	if len(nodes) == 0 && s.c.node != nil { // its table needs no refresh, which would have failed
+		return nil, errors.New("the node knows no owner of slots; call again once it has joined")
+	}
 	slices.Sort(nodes)
 	return nodes, err
 }

@@ -96,7 +96,8 @@ A rule is KEYS MODE [OPTION]..., and the first rule that fits a key counts.
   KEYS    a key, or a prefix followed by *
   MODE    never, ask (a person approves), auto, or pin (always)
   OPTION  reads=3000 writes=3000 bytes=32mb share=5% are the thresholds, per second;
-          if you give any, only those apply. level=0|1|1t|2 is the greatest level.`
+          if you give any, only those apply. level=0|1|1t|2 is the greatest level.
+          age=1s allows answers of that age, up to 5s, whatever others write.`
 
 func newHotRule() *cobra.Command {
 	cmd := &cobra.Command{Use: "rule", Aliases: []string{"rules"}, Short: "List, try and change the rules for hot keys", Args: subcommandArgs, RunE: help,

@@ -78,6 +78,9 @@ func rulesTable(w io.Writer, rules []controlapi.HotRule) {
 	fmt.Fprintln(w, "#\tKEYS\tMODE\tHOT FROM\tLEVEL\tORIGIN\tUSER\tLAST 24 HOURS")
 	for _, r := range rules {
 		rule, _ := hotkey.ParseRule(r.Text) // a node has written it
+		if rule.Age > 0 {
+			r.Level += " age=" + rule.Age.String()
+		}
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d hot, %d level changes\n", r.Position, r.Keys, r.Mode, cmp.Or(rule.Thresholds.String(), "-"),
 			r.Level, r.Origin, cmp.Or(r.User, "-"), r.HotKeys, r.Changes)
 	}

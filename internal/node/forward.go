@@ -36,7 +36,7 @@ func (n *Node) elsewhere(r *request) (done bool) {
 				return false
 			}
 			asked = p.view.Hash()
-			if n.answerFromCopy(r.session, r.cmd, r.args, r.slot, r.w) { // the previous owner is gone
+			if n.answerFromCopy(r.session, r.db, r.cmd, r.args, r.slot, r.w) { // the previous owner is gone
 				break
 			}
 			if n.forward(r, p) {

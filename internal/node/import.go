@@ -103,7 +103,7 @@ func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args
 	}
 	tx, _ = n.lock(slot, false)
 	if tx != nil {
-		n.under(s, cmd, args, slot, tx, w)
+		n.under(s, dbOf(s), cmd, args, slot, tx, w)
 	}
 	return tx != nil
 }

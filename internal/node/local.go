@@ -127,7 +127,7 @@ func (n *Node) runWithoutSession(r *request, fromCopy bool) bool {
 	case n.Refuses(r.cmd, r.w):
 	case id == command.DelPrefix:
 		n.purges.Delete(r.ctx, "", r.db, r.args, r.w)
-	case !exec.Has(id), fromCopy && r.db != 0: // answerFromCopy takes the database from a session
+	case !exec.Has(id):
 		return false
 	case fromCopy && n.answerFromOwnCopy(r):
 	default:
@@ -139,5 +139,5 @@ func (n *Node) runWithoutSession(r *request, fromCopy bool) bool {
 
 func (n *Node) answerFromOwnCopy(r *request) bool {
 	slot, keys := exec.SlotOf(r.cmd, r.args)
-	return keys == exec.OneSlot && n.answerFromCopy(nil, r.cmd, r.args, slot, r.w)
+	return keys == exec.OneSlot && n.answerFromCopy(nil, r.db, r.cmd, r.args, slot, r.w)
 }

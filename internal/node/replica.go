@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -187,10 +188,10 @@ func (c *copies) waitCommand(ctx context.Context, s Session, args [][]byte, w *r
 // client that takes them, if they are those of the slot's owner and have all keys:
 // what a copy lacks, the owner may have. Otherwise it does nothing.
 func (n *Node) readCopy(s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
-	return s != nil && s.ReadOnly() && n.answerFromCopy(s, cmd, args, slot, w)
+	return s != nil && s.ReadOnly() && n.answerFromCopy(s, dbOf(s), cmd, args, slot, w)
 }
 
-func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
+func (n *Node) answerFromCopy(s Session, db dbkey.DB, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
 	if cmd.ID.Is(command.Script) || !readOnly(cmd, args) {
 		return false
 	}
@@ -206,7 +207,7 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 	var room [32]int
 	keys := cmd.AppendKeys(room[:0], args)
 	tx := n.eng.LockAny(slot)
-	tx.Select(dbOf(s))
+	tx.Select(db)
 	has := tx.IsReplica()
 	for _, k := range keys {
 		has = has && (last || tx.Has(args[k]))
@@ -215,7 +216,7 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 		tx.Unlock()
 		return false
 	}
-	n.under(s, cmd, args, slot, tx, w)
+	n.under(s, db, cmd, args, slot, tx, w)
 	n.copies.reads.add(s)
 	return true
 }

@@ -274,8 +274,8 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 }
 
 // under runs a command in a slot that the caller has locked, and unlocks it.
-func (n *Node) under(s Session, cmd *command.Command, args [][]byte, slot uint16, tx *engine.Txn, w *resp.Writer) {
-	n.run(&request{session: s, cmd: cmd, args: args, slot: slot, db: dbOf(s), w: w}, tx)
+func (n *Node) under(s Session, db dbkey.DB, cmd *command.Command, args [][]byte, slot uint16, tx *engine.Txn, w *resp.Writer) {
+	n.run(&request{session: s, cmd: cmd, args: args, slot: slot, db: db, w: w}, tx)
 	tx.Unlock()
 }
 

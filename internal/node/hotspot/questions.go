@@ -84,6 +84,10 @@ func (s *Service) describe(source string, k hotkey.Status) controlapi.HotKey {
 		Remedy: controlapi.HotRemedy{Level: k.Remedy.String(), StalenessMS: k.Remedy.Staleness().Milliseconds(), Processes: k.Processes,
 			EndsBelow: k.Rule.Reads / 2, EndsAfterMS: hotkey.CoolAfter.Milliseconds()}}
 	out.Remedy.OwnerReads, out.Remedy.Messages = k.Effect(k.Remedy, s.o.Node.View().Len())
+	if k.Rule.Age > 0 && k.Remedy > hotkey.Shared {
+		// Clients of earlier releases go by the level alone.
+		out.Remedy.StalenessMS = max(out.Remedy.StalenessMS, k.Rule.Age.Milliseconds())
+	}
 	if k.Processes == 0 {
 		out.Remedy.OwnerReads = k.Wanted.Reads // no client would follow
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
+	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
 
 const (
@@ -97,7 +98,8 @@ func (g *Group) poll(key, ticket string, level int) *loader.Result[[]byte] {
 }
 
 func (g *Group) run(j *job, key, ticket string, level int) {
-	r := g.Cache.Get(loader.WithNesting(g.ctx, level), key)
+	// No answer of HotAge will do: the asker may have invalidated the key itself, and adds its own age.
+	r := g.Cache.Get(loader.WithNesting(nearcache.ForLoader(g.ctx), level), key)
 	countHit(r.Source, &g.LocalHits)
 	g.mu.Lock()
 	j.result = &r

@@ -40,6 +40,7 @@ const forms = {
     optional('share', t('share') + ' (%)', +(rule.share * 100).toFixed(4), { max: 100, step: 'any' }),
   ], f => {
     const limits = { reads: f.reads, writes: f.writes, bytes: f.mib && Math.round(f.mib * MiB), share: f.share && f.share + '%', level: f.level }
+    if (f.level != '0') limits.age = rule.text?.match(/ age=([\w.]+)$/)?.[1] // it has no field, and an edit must not drop it
     return [[f.keys, f.mode, ...Object.entries(limits).filter(([, v]) => v && f.mode != 'never').map(pair => pair.join('='))].join(' '), f.position]
   }],
 }
