@@ -87,7 +87,7 @@ func databaseTroubleText(w io.Writer, p controlapi.Protection) {
 		switch f.Rule {
 		case "missing-rows": // its step is this very command
 			troubleText(w, f)
-		case "outage", "slow-loads":
+		case "outage", "slow-loads", "class-offer":
 			troubleText(w, f)
 			for _, step := range f.Steps {
 				fmt.Fprintln(w, step.Text.EN)

@@ -20,7 +20,7 @@ import (
 
 func (n wiring) openProtect() service.Service {
 	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Members: n.asker, Shared: n.shared, Record: n.Record, Features: n.Features,
-		Configured: n.rules.protect, Engine: n.eng, Size: func() int { return n.pub.Load().view.Len() },
+		Configured: n.rules.protect, Engine: n.eng, Replicas: n.o.Replicas, Size: func() int { return n.pub.Load().view.Len() },
 		Scan: n.eng.Scan, Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
 
 	return n.protect

@@ -169,6 +169,8 @@ func (s *Service) episodes() (all []episode, since int64) {
 type figures struct {
 	Prefixes []rates       `json:"prefixes"`
 	Rules    []ruleFigures `json:"rules"`
+
+	Candidates []classCandidate `json:"candidates"` // none up to release 31a23990
 }
 
 type ruleFigures struct {

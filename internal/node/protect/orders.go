@@ -49,7 +49,9 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 // answerPeer answers RC.RING PROTECT [<basic rule> [<extended rule> [<rule>]]].
 func (s *Service) answerPeer(args []string) (any, error) {
 	if len(args) == 0 {
-		return s.figures(), nil
+		f := s.figures()
+		f.Candidates = s.classCandidates()
+		return f, nil
 	}
 	r, err := protection.ParseRule(args[min(len(args)-1, 2)])
 	return s.trial(r), err
@@ -58,6 +60,7 @@ func (s *Service) answerPeer(args []string) (any, error) {
 func (s *Service) report(c service.Caller) (out controlapi.Protection) {
 	members, silent := figuresTopic.Gather(s.o.Members, peer.None{})
 	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, c)
+	out.Classes = s.offerClasses(members, len(silent) == 0, c)
 	out.Outages = s.describeOutages(func(keys keypattern.Pattern) bool { return keys.VisibleTo(c) })
 	for _, r := range s.book.Load().all() {
 		if !r.VisibleTo(c) {

@@ -39,6 +39,7 @@ type Options struct {
 	Now        func() int64   // Unix ms, the clock of deadlines
 	Engine     *engine.Engine // for the option grace
 	Size       func() int     // of the cluster
+	Replicas   int            // of each key
 	// Scan is that of the engine.
 	Scan func(cursor uint64, count int, fn func(name []byte, it engine.Item)) uint64
 	// Resume executes a read that has waited, wherever its slot is by now. It may block until ctx ends.
@@ -63,6 +64,8 @@ type Service struct {
 	grace   graceState
 	outages outageSet
 	edits   sync.Pool // of *Edits
+
+	candidates candidates
 
 	stripes     [stripes]stripe
 	loads       atomic.Int64 // entries of all stripes' tables
@@ -130,6 +133,7 @@ func (s *Service) Concerns(slot uint16, id command.ID) bool {
 // Tick forgets what is over. The node calls it every second.
 func (s *Service) Tick() {
 	s.tickSample()
+	s.traceMisses()
 	s.tickCensus()
 	s.tickEffects()
 	s.openGrace()

@@ -25,6 +25,7 @@ func (s *Service) Register(r *service.Registry) {
 	r.Operator(command.RingOutage, s.orderOutage)
 	protectTopic.Handle(s.o.Members, s.answerPeer)
 	graceTopic.Report(s.o.Members, s.graceFigures)
+	holdingTopic.Handle(s.o.Members, s.answerHolding)
 	usesTopic.Handle(s.o.Members, s.answerUses)
 
 	r.Hook(service.Hooks{

@@ -45,6 +45,9 @@ type sample struct {
 	open     map[keyID]*episode
 	perSlot  map[uint16]int
 	episodes []episode // that have ended, the oldest first
+
+	untraced []missedKey // since the last tick; manyPicks at most
+	evicted  []missedKey // those that traceMisses has kept; maxEpisodes at most
 }
 
 // episode is the time from a key's miss or delete to its store. Its counts are estimates for all keys
@@ -96,6 +99,9 @@ func (s *Service) SampleMiss(by Caller, db dbkey.DB, slot uint16, key []byte, we
 		e.missed, e.misses, e.first = s.o.Now(), counts, counts
 		e.weight = counts
 		e.noteMiss(e.missed)
+		if len(s.sample.untraced) < manyPicks {
+			s.sample.untraced = append(s.sample.untraced, missedKey{e.name, slot, e.missed})
+		}
 	default: // so the misses that the first one stood for were mostly duplicates
 		e.misses, e.first = e.misses+1, 1
 		e.noteMiss(s.o.Now())

@@ -7,6 +7,7 @@ import (
 
 // OfProtectionTrouble returns the findings that no advice answers: for a database in trouble, for the first
 // rule that does harm, for the first that has stopped matching, and for the greatest flood of reads for rows that do not exist.
+// Offers of classes come last.
 func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []Finding) {
 	found = append(OfGrace(p, connection), ofSlowLoads(p, connection)...)
 
@@ -44,7 +45,7 @@ func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []F
 		f.Rule = "missing-rows"
 		found = append(found, *f)
 	}
-	return found
+	return append(found, ofClassOffers(p.Classes, connection)...)
 }
 
 func harmfulRule(r controlapi.ProtectRule) *Finding {

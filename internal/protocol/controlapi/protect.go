@@ -8,6 +8,15 @@ type Protection struct {
 	Rules    []ProtectRule  `json:"rules"`    // the narrowest first
 	Silent   []string       `json:"silent"`   // addresses of members that did not answer
 	Outages  []Outage       `json:"outages"`
+	Classes  []ClassOffer   `json:"class_offers"`
+}
+
+// ClassOffer is a key class that would help. At least one of its two reasons is above 0.
+type ClassOffer struct {
+	Keys     string  `json:"keys"`
+	Class    string  `json:"class"`    // the line for key-classes
+	Evicted  int64   `json:"evicted"`  // sampled keys that were missed soon after their eviction
+	Uncopied float64 `json:"uncopied"` // the part of the sampled keys that has no replica
 }
 
 // Outage is the declaration that the database of some keys is down.
