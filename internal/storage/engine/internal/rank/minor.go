@@ -127,6 +127,14 @@ func (r *Returns) Surveyed(bytes int64, some []Sample) {
 		if r.stored.bytes[f] > 0 {
 			fade(r.byAge[f][:])
 		}
+
+		// The first evictions have nothing else to go by.
+		if r.unread.all == 0 {
+			r.inflow[f] = 0
+			if r.stored.bytes[f] > r.stored.all*bulkShare {
+				r.inflow[f] = bulkShare
+			}
+		}
 	}
 	r.stored.age()
 	r.allot()
