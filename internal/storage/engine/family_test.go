@@ -92,12 +92,12 @@ func (w *website) marked(first, sessions int) (count int) {
 
 func TestLoginsWereLostAmongPagesNamedByWords(t *testing.T) {
 	slowUnderRace(t)
-	const clickEvery, perSecond, logins = 10, 45, 10 * 45
+	const clickEvery, perSecond, logins = 6, 75, 6 * 75 // half a turnover
 
 	for names := range pageNames {
 		w := newWebsite(t, names)
 		lost := -logins
-		for second := range 4 * clickEvery {
+		for second := range 7 * clickEvery {
 			lost += w.second(second%clickEvery*perSecond, perSecond)
 		}
 
