@@ -34,6 +34,7 @@ tlsSecret: ""
 # A Secret with the key "secret", the same in all linked clusters. It allows cluster links, which
 # also need tlsSecret and networkPolicy.twins. The pods keep no files, so give the twin a DNS name
 # that leads to them: after all have restarted, it gives them their link back.
+# With the profile, set config.after-crash to fade, or the pods do not start.
 linkSecret: ""
 
 # max-memory is 60% of the limit unless config sets it.
