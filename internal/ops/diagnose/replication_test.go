@@ -38,3 +38,16 @@ func TestNodeWithoutReplicasWentUnnoticed(t *testing.T) {
 		}
 	}
 }
+
+func TestLoneNodeWasToldToFindTheMemberThatIsBehind(t *testing.T) {
+	for members, want := range map[int]string{1: "Add a node", 3: "See which member"} {
+		c := newCluster(1)
+		c.Members = c.Members[1 : 1+members]
+		c.Members[0].Self = true
+		c.run(60, func(v *h.Values) { v[h.MeasuredKeys] = 1000 })
+
+		if f := c.ClusterReport(c.State).TopFinding; f.Rule != "uncopied" || !strings.HasPrefix(f.Steps[0].Text.EN, want) {
+			t.Errorf("%d members: %+v", members, f)
+		}
+	}
+}

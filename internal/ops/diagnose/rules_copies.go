@@ -67,6 +67,9 @@ func uncopied(s *draft, m *member) *Finding {
 	}
 
 	switch {
+	case len(s.all) == 1:
+		return f.step(say("Add a node to hold them, or set replicas to 0 if this one stays alone.",
+			"请增加一个节点来存放副本；若只运行这一个节点，请将 replicas 设为 0。"), "")
 	case !slices.ContainsFunc(s.live, (*member).full):
 		return f.step(say("See which member is behind.", "查看哪个节点的副本落后。"), m.redisCLI("INFO replication"))
 	case s.mayAdviseKeep():
