@@ -253,12 +253,13 @@ func (s *Service) answerHolding(names []string) (all []holding, _ error) {
 
 // classFor returns the line for a pattern. Its name must be new, or the line would replace another class.
 func classFor(keys string) string {
-	kind := "keep"
+	id := uint16(crc32.ChecksumIEEE([]byte(keys)))
 	if namesSessions(keys) {
-		kind = "logins"
+		return fmt.Sprintf("logins-%04x high %s", id, keys)
 	}
 
-	return fmt.Sprintf("%s-%04x high %s", kind, uint16(crc32.ChecksumIEEE([]byte(keys))), keys)
+	// Without a quota it would take half of the sessions'. By default, the replicas of this much fit beside theirs.
+	return fmt.Sprintf("keep-%04x high %s quota=5%%", id, keys)
 }
 
 func namesSessions(prefix string) bool { return useByName(prefix) == controlapi.UseLogin }

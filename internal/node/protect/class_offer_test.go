@@ -35,3 +35,18 @@ func TestOfferedClassFitsItsKeyAndShowsNoID(t *testing.T) {
 		}
 	}
 }
+
+func TestOfferedClassHalvedTheQuotaOfTheSessions(t *testing.T) {
+	classes, err := keyclass.ParseAll([]string{"sessions high sess:*", classFor("price:*")})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	room := keyclass.Room{Memory: 100 << 20, ReplicaShare: 0.25, Replicas: 1}
+	before := room.Quota(classes[:1], 0, false)
+	for _, replicas := range []bool{false, true} {
+		if after := room.Quota(classes, 0, replicas); after < before {
+			t.Errorf("the quota fell from %d to %d (for replicas: %t)", before, after, replicas)
+		}
+	}
+}

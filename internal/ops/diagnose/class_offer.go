@@ -13,10 +13,15 @@ func ofClassOffers(offers []controlapi.ClassOffer, connection string) (found []F
 		}
 		if o.Uncopied > 0 {
 			f.detail(say("In a sample, {0} of them have no replica. A class keeps its replicas if after-crash is keep.",
-				"抽样中有 {0} 没有副本。after-crash 为 keep 时，键类会保留其副本。", percent(o.Uncopied)))
+				"抽样中有 {0} 没有副本。after-crash 为 keep 时，键类别会保留其副本。", percent(o.Uncopied)))
 		}
 
-		f.step(say("If they must stay, give them a class.", "如果这些键必须保留，请为其设置键类。"),
+		// Of a hint, top and the console show only the title.
+		f.Title.EN += ": `ringcache protect` offers a class"
+		f.Title.ZH += "：`ringcache protect` 会给出对应的键类别"
+
+		f.step(say("If they must stay, give them a class. Classes without a quota share one, so check `ringcache classes` first.",
+			"如果这些键必须保留，请为其设置键类别。未指定配额的类别共用一份配额，请先查看 `ringcache classes`。"),
 			"ringcache classes set "+ShellWord(o.Class)+" "+connection)
 		f.Rule = "class-offer"
 		found = append(found, *f)

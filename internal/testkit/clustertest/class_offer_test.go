@@ -25,7 +25,7 @@ func classOffers(t *testing.T, s *Sim) controlapi.Protection {
 func takeOffer(t *testing.T, s *Sim, title string) {
 	p := classOffers(t, s)
 	found := diagnose.OfProtection(&p, "")
-	if len(found) != 1 || found[0].Title.EN != title {
+	if len(found) != 1 || found[0].Title.EN != title+": `ringcache protect` offers a class" {
 		t.Fatalf("the offers are %+v, want: %s", p.Classes, title)
 	}
 
