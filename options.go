@@ -107,7 +107,8 @@ type Options struct {
 	KeepJoining bool
 	// StartWhileDown lets Open return after two seconds although the seeds or the Discovery do not
 	// answer. The node keeps trying in the background. Until it has joined, it owns no slots and is
-	// not Ready, and groups and typed caches act as in any outage.
+	// not Ready, and groups and typed caches act as in any outage. Give Addr a host, or the search for
+	// its own address can take JoinTimeout too.
 	StartWhileDown bool
 	// GossipTCP sends gossip over TCP only, for networks without UDP. It must be the
 	// same on all nodes.
