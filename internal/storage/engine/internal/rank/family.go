@@ -81,14 +81,33 @@ type spelling struct {
 func (s *spelling) read(key []byte) {
 	last, capitals := s.readWords(key[:min(len(key), familyBytes)])
 
+	isToken := false
 	if capitals && (key[last] == '-' || key[last] == '_') {
 		if begin := bytes.LastIndexByte(key[:last], ':') + 1; isBase64(key[begin:]) {
 			last, _ = s.readWords(key[:begin])
+			isToken = true
 		}
+	}
+
+	// A title that goes on beyond familyBytes would pass for an ID, and each length of it be a small family.
+	if len(key) > familyBytes && !isToken {
+		last = lastSeparator(key, last)
 	}
 
 	// A session's ID is much longer than a row's number, even where both have one prefix.
 	s.idLength = min((len(key)-last)/12, 7)
+}
+
+// lastSeparator returns the place before a short last word behind familyBytes, or else known.
+func lastSeparator(key []byte, known int) int {
+	const longestWord = 24
+
+	for i := len(key) - 1; i >= max(familyBytes, len(key)-longestWord); i-- {
+		if c := key[i]; c-'0' >= 10 && (c|0x20)-'a' >= 26 {
+			return i
+		}
+	}
+	return known
 }
 
 // readWords returns the place of the last separator. Every eviction runs it, so it calls nothing.
