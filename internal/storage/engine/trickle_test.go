@@ -93,7 +93,8 @@ func (tc trickle) run(t *testing.T) {
 		t.Errorf("want %.2f to %.2f of the bytes", tc.least, tc.most)
 	}
 	// A shard has about 100 segments. With nine tenths spared, ten are passed for each that is judged.
-	if slices.Max(work[:]) > 30 || work[9] > 1.5*max(work[7], work[8]) {
+	// Minor keys outlast a whole turnover of the last tenth, so about three are judged for a write.
+	if slices.Max(work[:]) > 36 || work[9] > 1.5*max(work[7], work[8]) {
 		t.Error("the work for a write does not stay level")
 	}
 	verifyAll(t, e)
