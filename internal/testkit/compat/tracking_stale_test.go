@@ -238,8 +238,15 @@ func staleness(t *testing.T, node *ringcache.Node, join bool) {
 	stop.Store(true)
 	writers.Wait()
 	told, cached := 0, 0
-	for _, k := range clients { // the last change may have been a flush
-		if !k.read([]string{key(1), key(10), key(100), key(2), key(20), key(200)}) {
+
+	// The last change may have been a flush, so the caches are filled again. The joiner's ID is random
+	// and decides which half of the slots it takes: of a few keys, it may get all.
+	var refill []string
+	for i := range 50 {
+		refill = append(refill, key(100+i), key(200+i)) // every client tracks these
+	}
+	for _, k := range clients {
+		if !k.read(refill) {
 			return
 		}
 	}
