@@ -39,6 +39,14 @@ func (h redisHome) read(name string) string {
 	return string(text)
 }
 
+// awaitLog waits for texts in the log of a running node, which goes on before a slow disk has taken a line.
+func (h redisHome) awaitLog(texts ...string) {
+	h.t.Helper()
+	for _, text := range texts {
+		until(h.t, "the log has "+text, func() bool { return strings.Contains(h.read("log"), text) })
+	}
+}
+
 func (h redisHome) command(line string) *exec.Cmd {
 	cmd := command(h.t, []string{"NOTIFY_SOCKET="})
 	cmd.Dir = h.dir
@@ -73,7 +81,7 @@ func TestRedisServerRestartsInPlaceWithAllItsSockets(t *testing.T) {
 	}
 	h.run(exitOK, "ringcache cluster restart --config redis.conf")
 	h.run(exitOK, "ringcache cluster restart --addr redis://:p,%40w@127.0.0.1:"+port)
-	contains(t, h.read("log"), "restarted in place")
+	h.awaitLog("restarted in place")
 	h.run(exitOK, "redis-cli -s s -a p,@w -n 3 get a", "kept")
 	h.run(exitOK, "ringcache delete --prefix b --addr redis://li:a%3B%20b@127.0.0.2:"+port+"/3", "deleted 1 ")
 	h.run(exitOK, "ringcache health --pid "+h.read("pid"), port+" answers")

@@ -91,7 +91,7 @@ func TestOnlyANamedDirMayFailAStartOrStop(t *testing.T) {
 		h.run(exitUsage, "redis-server redis.conf --dir .", blocked)
 
 		start(t, h.command("redis-server redis.conf"))
-		contains(t, h.read("log"), "the keys will be lost at a stop", blocked)
+		h.awaitLog("the keys will be lost at a stop", blocked)
 		contains(t, h.ask("config get save"), "save\n\n")
 	}
 

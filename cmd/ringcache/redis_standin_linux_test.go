@@ -41,7 +41,7 @@ func TestUnusableDefaultDirStopsTheStart(t *testing.T) {
 	h.run(exitUsage, "redis-server redis.conf --save 60 1", "ringcache-s")
 
 	start(t, h.command("redis-server redis.conf"))
-	contains(t, h.read("log"), "the keys will be lost at a stop")
+	h.awaitLog("the keys will be lost at a stop")
 }
 
 func TestStartFailsWhileThePredecessorSaves(t *testing.T) {
@@ -105,7 +105,7 @@ func TestDirOnTmpfsIsReservedWhole(t *testing.T) {
 			t.Errorf("start %d: %s", i+1, got)
 		}
 		if flags == "" {
-			contains(t, redisHome{t, dir}.read("log"), "in_memory=false")
+			redisHome{t, dir}.awaitLog("in_memory=false")
 		}
 		p.stop(t, syscall.SIGTERM)
 	}
@@ -151,7 +151,7 @@ func TestConfigRewriteIsSilentAboutTheACLFile(t *testing.T) {
 	start(t, h.command("redis-server redis.conf"))
 
 	contains(t, h.ask("acl deluser left")+h.ask("config rewrite"), "1\nOK")
-	contains(t, h.read("log"), "unless you run ACL SAVE")
+	h.awaitLog("unless you run ACL SAVE")
 }
 
 func TestConfigRewriteForgetsUsersOfYAML(t *testing.T) {
@@ -232,7 +232,7 @@ func TestFlushScriptIsRolledBack(t *testing.T) {
 	contains(t, eval(fmt.Sprintf(walk, "'sscan', 'tag', at", "exists")), "25000\n")
 	contains(t, eval("while true do redis.call('sscan', 'tag', 0) end"), "was ended")
 	contains(t, eval(fmt.Sprintf(walk, "'scan', at", "del")), "25001\n")
-	contains(t, h.read("log"), "a script was ended")
+	h.awaitLog("a script was ended")
 
 	const long = "for i = 1, 17e6 do end return 'done'"
 	contains(t, eval(long), "was ended")
@@ -248,6 +248,7 @@ func TestJobsAreAcceptedAndAllIsWell(t *testing.T) {
 	}
 
 	contains(t, h.ask("info stats"), "command=brpop,reason=unsupported,count=2", "command=xadd,reason=unsupported,count=1", "command=other,")
+	until(t, "the log names XADD", func() bool { return strings.Contains(strings.ToLower(h.read("log")), "command=xadd") })
 	if log := strings.ToLower(h.read("log")); strings.Count(log, "command=brpop") != 1 || strings.Contains(log, "hunter2") {
 		t.Errorf("want BRPOP once, and no word that is no command:\n%s", log)
 	}

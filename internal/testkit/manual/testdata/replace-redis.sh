@@ -22,7 +22,7 @@ ln -s "$ROOT/bin/ringcache" redis-server
 ./redis-server --maxmemory 32mb >log 2>&1 &
 eventually prints DENIED redis-cli -h 10.0.0.1 ping
 eventually prints 'protected mode refuses' ringcache top --once --addr 127.0.0.1:6379
-grep -q 'protected mode has refused' log
+eventually grep -q 'protected mode has refused' log
 redis-cli shutdown
 wait
 
