@@ -121,10 +121,11 @@ func TestFullClusterLostItsKeysAndNeededNothing(t *testing.T) {
 
 				s.Kill("b")
 
-				// Under keep, the heirs go on to evict keys of their own for new copies.
+				// Under keep, the heirs go on to evict keys of their own for new copies. A fifth of all keys
+				// are lost then, with a deviation of over 1 % of them: lots decide whose cold copies a holder keeps.
 				s.pass(15)
 				st := s.status()
-				if len(st.Losses) != 1 || st.Losses[0].Keys < before/6 || st.Losses[0].Keys > before-st.Keys {
+				if len(st.Losses) != 1 || st.Losses[0].Keys < before/10 || st.Losses[0].Keys > before-st.Keys {
 					s.t.Errorf("%d of %d keys are left: %+v", st.Keys, before, st.Losses)
 				}
 				s.wantFinding("had no copy left and are lost")

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"testing"
@@ -36,9 +37,9 @@ func (h *heated) flood(prefix string, keys int) {
 	}
 }
 
-// heatUp begins to read the oldest keys that are left, whose copies have gone long ago.
-func (h *heated) heatUp() {
-	for i := 0; i < 7000 && len(h.hot) < 400; i++ {
+// heatUp begins to read so many of the oldest keys that are left, whose copies have gone long ago.
+func (h *heated) heatUp(keys int) {
+	for i := 0; i < 7000 && len(h.hot) < keys; i++ {
 		if key := fmt.Sprint("key", i/250, "-", i%250); h.read(key) {
 			h.hot = append(h.hot, key)
 		}
@@ -70,20 +71,19 @@ func dieRefusing(s *Sim, name string) {
 	}
 }
 
-// One crash costs no hot key, but a second one can cost a few. The survivors' stand-ins take a part of
-// the share, so the bar for new copies may fall among the hot keys, and the last to be offered are
-// refused. How many depends on the lots of earlier evictions, and on the turns of goroutines, which no
-// seed fixes. So the bounds come from the measured spread, which stands beside them.
+// After the first crash a survivor holds only about 300 copies, because its stand-ins take a part of the share.
+// The hot keys of the other must stay well below rank.HotPercent of those. Otherwise the bar for copies falls
+// among them, and lots decide which are kept.
 func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
 	silently := func(s *Sim, name string) { die(s, name) }
 
 	for _, c := range []twoCrashes{ // the engine's tests try all policies
-		{"s3fifo", 1, "refusing", dieRefusing, 0},
-		{"s3fifo", 1, "silent", silently, 25},  // up to 25 had no copy in 22 runs, and up to 8 were lost
-		{"lfu", 2, "refusing", dieRefusing, 4}, // 2 had no copy in one run of 56
-		{"lfu", 2, "silent", silently, 8},      // 4 had no copy in one run of 26
-		{"volatile-lru", 1, "refusing", dieRefusing, 0},
-		{"volatile-lru", 1, "silent", silently, 0},
+		{"s3fifo", 1, "refusing", dieRefusing},
+		{"s3fifo", 1, "silent", silently},
+		{"lfu", 2, "refusing", dieRefusing},
+		{"lfu", 2, "silent", silently},
+		{"volatile-lru", 1, "refusing", dieRefusing},
+		{"volatile-lru", 1, "silent", silently},
 	} {
 		t.Run(c.policy+"/"+c.form, func(t *testing.T) { simulate(t, c.play) })
 	}
@@ -94,34 +94,41 @@ type twoCrashes struct {
 	replicas int
 	form     string
 	crash    func(s *Sim, name string)
-	mayLose  int // hot keys, of 400
 }
 
 func (c twoCrashes) play(t *testing.T, s *Sim) {
+	const hotKeys = 200
+
 	h := newFullWithCopies(t, s, func(o *node.Options) {
 		o.Policy = c.policy
 		o.Replicas = c.replicas
 	})
-	h.heatUp()
+	h.heatUp(hotKeys)
 
-	// The figure comes from a sample. With two replicas, 80 runs had a mean of 0.39 and a deviation of 0.033.
-	most := map[int]float64{1: 0.45, 2: 0.53}[c.replicas]
-	if keys := h.copiedShare("keys") * float64(c.replicas); keys < 0.25 || keys > most {
-		t.Errorf("there are %.2f copies for each key, want a third", keys)
+	copies := int64(0)
+	for _, n := range s.Nodes {
+		copies += n.Node.Engine().Stats().ReplicaKeys
+	}
+	if each := float64(copies) / float64(h.servedKeys()); each < 0.25 || each > 0.45 {
+		t.Errorf("there are %.2f copies for each key, want a third", each)
+	}
+
+	// INFO counts only at the first holders of a's slots, and lots decide whose cold copies those keep.
+	// The deviation is 0.02, around 0.33 with one replica and 0.19 with two.
+	if told := h.copiedShare("keys"); math.Abs(told-0.35/float64(c.replicas)) > 0.12 {
+		t.Errorf("INFO says that %.2f of the keys have a copy at their first holder", told)
 	}
 
 	// Nobody reads between the crashes, so only the heat of promoted copies tells what to copy.
-	crash := func(victim string, mayLose int) {
+	for _, victim := range []string{"c", "b"} {
 		pass(8 * time.Second)
 		c.crash(s, victim)
 		s.Settled(everySlot()...)
 
-		if left := h.hotLeft(); left < 400-mayLose {
+		if left := h.hotLeft(); left != hotKeys {
 			t.Errorf("after the crash of %s, %d of %d hot keys are left", victim, left, len(h.hot))
 		}
 	}
-	crash("c", 0)
-	crash("b", c.mayLose)
 }
 
 // hotLeft counts the hot keys that their owners have, without reading them.
@@ -146,7 +153,7 @@ func TestCrashAfterARestartOfFullNodesLostHotKeys(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				h := newFullWithCopies(t, s, func(*node.Options) {})
-				h.heatUp()
+				h.heatUp(400)
 				stop(h)
 				pass(2 * time.Second)
 				h.join("c", "a")
@@ -163,7 +170,7 @@ func TestCrashAfterARestartOfFullNodesLostHotKeys(t *testing.T) {
 func TestHalfOfTheMemoryHoldsNearlyAllCopies(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		h := newFullWithCopies(t, s, func(o *node.Options) { o.ReplicaMemory = 0.5 })
-		h.heatUp()
+		h.heatUp(400)
 		pass(25 * time.Second)
 
 		if keys := h.copiedShare("keys"); keys < 0.97 { // holders have a few per cent more or fewer slots than owners
@@ -177,7 +184,7 @@ func TestFullClusterWithoutCopiesSaidThatItHadThem(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				h := newFullWithCopies(t, s, func(o *node.Options) { o.AfterCrash = mode })
-				h.heatUp()
+				h.heatUp(400)
 				h.flood("more", 12_000)
 
 				if v := s.Do("a", "WAIT", "1", "0"); v.Int != want {
