@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -241,7 +242,7 @@ func (n *Node) rebuild() (again time.Duration) {
 // viewOf makes a View, or takes the present one if neither members nor pins are
 // news, but somebody's health.
 func (n *Node) viewOf(members []topology.Member, old *published) (*topology.View, error) {
-	slices.SortFunc(members, func(a, b topology.Member) int { return a.ID.Compare(b.ID) })
+	smallsort.Sort(members, func(a, b topology.Member) int { return a.ID.Compare(b.ID) })
 	pins := n.control.Pins(members)
 	if old != nil && slices.Equal(members, old.view.Members()) && slices.Equal(pins, old.view.Pins()) {
 		return old.view, nil

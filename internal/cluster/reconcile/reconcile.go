@@ -19,6 +19,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -266,7 +267,7 @@ func (h History) bounded() History {
 		return h
 	}
 	h.Gaps = slices.Clone(h.Gaps)
-	slices.SortStableFunc(h.Gaps, func(x, y Gap) int { return cmp.Compare(x.At, y.At) })
+	smallsort.Stable(h.Gaps, func(x, y Gap) int { return cmp.Compare(x.At, y.At) })
 	for len(h.Gaps) > maxGaps {
 		if oldest := h.Gaps[0]; oldest.Due != 0 {
 			both := oldest.join(h.Gaps[1])

@@ -56,8 +56,8 @@ type plan struct {
 	receivers []*target
 }
 
-// noPlan has no receivers.
-var noPlan = plan{targets: []*target{nil}}
+// noPlan has no receivers. As a variable it would add its 100 KB to the binary.
+func noPlan() *plan { return &plan{targets: []*target{nil}} }
 
 // holder returns nil if a place is empty.
 func (p *plan) holder(slot uint16, place int) *target { return p.targets[p.slots[slot][place]] }

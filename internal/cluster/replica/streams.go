@@ -122,7 +122,7 @@ func NewStreams(o StreamOptions) *Streams {
 	s.urgent = await.NewSignal()
 	s.listTargets()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.plan.Store(&noPlan)
+	s.plan.Store(noPlan())
 	return s
 }
 

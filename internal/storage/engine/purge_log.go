@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
@@ -56,7 +57,7 @@ func JoinPurges(a, b []Purge) []Purge {
 	for prefix, at := range latest {
 		all = append(all, Purge{prefix, at})
 	}
-	slices.SortFunc(all, func(x, y Purge) int {
+	smallsort.Sort(all, func(x, y Purge) int {
 		return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.DB, y.DB), cmp.Compare(x.Text, y.Text))
 	})
 	for i := 0; len(all) > MaxPurges && i < len(all); {

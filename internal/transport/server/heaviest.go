@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"net/netip"
-	"slices"
+
+	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
 // ClientLoad is what the open connections of one host have sent.
@@ -37,7 +38,7 @@ func (s *Server) TakeHeaviest(most int) []ClientLoad {
 		byHost[from] = load
 	}
 
-	loads := slices.SortedFunc(maps.Values(byHost), func(a, b ClientLoad) int { return cmp.Compare(b.Share, a.Share) })
+	loads := smallsort.Sorted(maps.Values(byHost), func(a, b ClientLoad) int { return cmp.Compare(b.Share, a.Share) })
 	loads = loads[:min(len(loads), most)]
 	for i := range loads {
 		loads[i].Share /= total
