@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all="commands crowds memory production eviction hitratio sdk rules proxy grace grace-full"
+all="commands crowds memory production eviction hitratio sdk rules embed proxy grace grace-full"
 
 VALKEY=${VALKEY:-$(scripts/valkey.sh)}
 REDIS=${REDIS:-redis-server}
@@ -48,6 +48,7 @@ for name in ${@:-$all}; do
     hitratio) measure server make bench-hitratio ARGS='-loads oltp,gli,loop,corda,web07,multi2 -caches ring-cache,otter,golang-lru -sims=false' ;;
     sdk) measure sdk make bench-sdk ARGS='-sizes 64' ;;
     rules) measure sdk env RINGCACHE_LONG=1 go test -C interop -count=1 -v -run 'TestCrowdsOfStockClients/redis-py|TestCrowdsOfStockClients/ioredis' . ;;
+    embed) measure sdk go run -C bench ./embed ;;
     proxy) measure sdk make bench-proxy ARGS='-block 100ms -pairs 20' ;;
     grace) measure grace make bench-postgres ARGS='-plain slow,down,expiry -fault 2m' ;;
     grace-full) measure grace make bench-postgres ARGS='-plain slow,down,expiry -fault 2m -full' ;;

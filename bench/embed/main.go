@@ -46,7 +46,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	}
 	defer os.RemoveAll(dir)
 
-	table := &report.Table{Title: "A service that embeds its cache", Head: []string{""}}
+	table := &report.Table{Name: "embed", Title: "A service that embeds its cache", Head: []string{""}}
 	for entry := range strings.SplitSeq(*with, ",") {
 		name, binary, err := build(ctx, entry, dir)
 		if err != nil {
