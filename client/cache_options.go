@@ -47,6 +47,10 @@ type CacheOptions[K comparable, V any] struct {
 	// callers without an old value wait for their turn within their deadline. Policy, StaleIfError
 	// and LoadRate each replace their part of this; see docs/reference/sdk.md.
 	MaxStale time.Duration
+	// SecondLook repeats a read whose reply is late before the origin or the Policy is asked, so that
+	// a node's short pause causes no loads. That takes up to 200 ms, and at most a third of the caller's
+	// remaining time. MaxStale does so by itself, but only for keys of which it has an old value.
+	SecondLook bool
 	// StaleAfter, if set, is how long a load may take before its readers get the expired value that
 	// MaxStale or StaleIfError has kept. None waits for more than half of its remaining time. The load
 	// goes on. Without it, readers wait for a slow origin until their deadline.
@@ -192,7 +196,7 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, MaxLoads: o.MaxLoads, NoLease: o.NoLease,
 		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize, HotAge: o.HotAge,
 		MaxStale: o.MaxStale, StaleAfter: o.StaleAfter, InvalidateAgain: o.InvalidateAgain, Version: o.Version, Tags: o.Tags,
-		Plain: o.Plain, VerbatimKeys: o.ExactKeys, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait,
+		Plain: o.Plain, VerbatimKeys: o.ExactKeys, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait, SecondLook: o.SecondLook,
 	}
 	if o.Loader != nil {
 		c.Load, c.LoadMany = hooked(h, o.Name, o.Loader)

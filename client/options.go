@@ -63,7 +63,7 @@ type Options struct {
 	// Timeout is the total deadline of every call, 50 ms by default. The
 	// deadline of a call's context counts if it is earlier.
 	// A Cache waits up to 500 ms longer while its own process is short of CPU. With MaxStale it
-	// repeats a late read for up to 200 ms before it serves an old value.
+	// repeats a late read for up to 200 ms before it serves an old value, and with SecondLook before it loads.
 	Timeout time.Duration
 	// DialTimeout bounds making one connection, TLS and authentication
 	// included; 1 s by default. It is independent of Timeout: a dial goes on

@@ -208,3 +208,30 @@ func TestPageOfOldRowsIsNeitherStoredNorSharedWithFreshReads(t *testing.T) {
 		w.equal("Fresh", fmt.Sprint(pages.Get(client.Fresh(w.Context()), page)), "v<nil>")
 	})
 }
+
+func TestSecondLookSparesTheOriginAShortPause(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		for secondLook, want := range map[bool]string{true: "kept", false: "v"} {
+			c := w.process(options{SecondLook: secondLook})
+			w.ok(c.Set(w.Context(), want, "kept"))
+
+			w.Delay(80 * ms)
+			wait := start(1, func(int) { w.gets(c, want, want) })
+			pass(10 * ms)
+			w.Heal()
+			wait()
+			pass(time.Second)
+		}
+		w.loaded(1)
+
+		// If the node stays silent, the load still fits a deadline that is shorter than a whole second look.
+		c := w.process(options{SecondLook: true})
+		w.gets(c, "kept", "kept")
+		w.Freeze()
+		ctx, cancel := context.WithTimeout(w.Context(), 150*ms)
+		defer cancel()
+		got, err := c.Get(ctx, "kept")
+		w.ok(err)
+		w.equal("value", got, "v")
+	})
+}

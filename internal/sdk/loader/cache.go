@@ -61,6 +61,8 @@ type Config[K comparable, V any] struct {
 	OnlyMany bool
 	// Patient lets a caller without a deadline wait for LoadRate. MaxStale implies it.
 	Patient bool
+	// SecondLook repeats every read whose reply was late; see lookAgain.
+	SecondLook bool
 	// Remember keeps what is read in the Runtime's memory, for UseStale.
 	Remember bool
 	// HotTTL is how long that memory answers for a key that is read often, in a Call with a Delegate.

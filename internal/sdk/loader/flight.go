@@ -63,8 +63,8 @@ func (c *Cache[K, V]) await(ctx context.Context, all ...*request[K, V]) {
 	c.failCycles(ctx, all)
 	if c.MaxStale > 0 {
 		c.ration.misses.Add(uint64(len(all)))
-		c.lookAgain(ctx, all)
 	}
+	c.lookAgain(ctx, all)
 	for len(all) > 0 { // the second flight begins after its callers, and a third is strict
 		all = slices.DeleteFunc(all, func(q *request[K, V]) bool { return c.answerAtOnce(ctx, q) })
 		c.launch(ctx, c.join(ctx, all), maxBatches)

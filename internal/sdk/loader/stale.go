@@ -37,16 +37,13 @@ func (c *Cache[K, V]) explainMiss(q *request[K, V]) {
 	}
 }
 
-// lookAgain repeats the reads whose reply was late and that have an old value. Serving that at once would
+// lookAgain repeats the reads whose reply was late. Serving an old value at once would
 // undo invalidations at every hiccup, and loading would flood the origin until a hung node's breaker opens.
 func (c *Cache[K, V]) lookAgain(ctx context.Context, all []*request[K, V]) {
 	var late []*request[K, V]
 	var names []string
 	for _, q := range all {
-		if q.seen.silence != Late || c.hasPolicy(q.name) || c.tolerance(ctx) == 0 {
-			continue
-		}
-		if _, known := c.recall(q.name); known {
+		if q.seen.silence == Late && (c.SecondLook || c.hasOldValue(ctx, q.name)) {
 			late = append(late, q)
 			names = append(names, q.name)
 		}
@@ -62,6 +59,17 @@ func (c *Cache[K, V]) lookAgain(ctx context.Context, all []*request[K, V]) {
 	}
 	ctx = context.WithValue(ctx, secondLookKey{}, true)
 	c.inspectAll(ctx, late, c.rt.readAll(ctx, names, atOwner))
+}
+
+// hasOldValue tells whether MaxStale has something in memory for a key.
+func (c *Cache[K, V]) hasOldValue(ctx context.Context, name string) bool {
+	if c.MaxStale == 0 || c.hasPolicy(name) || c.tolerance(ctx) == 0 {
+		return false
+	}
+
+	_, known := c.recall(name)
+
+	return known
 }
 
 // fallback returns the expired entry that q has seen, or else what MaxStale allows from memory.
