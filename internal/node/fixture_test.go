@@ -40,6 +40,7 @@ func (*fakeSession) Plain() bool                                      { return t
 func (*fakeSession) Restricted() bool                                 { return false }
 func (*fakeSession) Library() string                                  { return "" }
 func (s *fakeSession) ReadOnly() bool                                 { return s.readOnly }
+func (s *fakeSession) ReplicaAge() int64                              { return 0 }
 func (s *fakeSession) ReadsFresh() bool                               { return false }
 func (s *fakeSession) Age() time.Duration                             { return 0 }
 func (s *fakeSession) Commands() uint16                               { return 0 }

@@ -36,7 +36,7 @@ func (n *Node) elsewhere(r *request) (done bool) {
 				return false
 			}
 			asked = p.view.Hash()
-			if n.answerFromCopy(r.session, r.db, r.cmd, r.args, r.slot, r.w) { // the previous owner is gone
+			if n.answerFromCopy(r) { // the previous owner is gone
 				break
 			}
 			if n.forward(r, p) {
@@ -55,7 +55,7 @@ func (n *Node) redirect(r *request) bool {
 	if !ownedElsewhere(p, r.slot) {
 		return false
 	}
-	if !n.readCopy(r.session, r.cmd, r.args, r.slot, r.w) {
+	if !n.readCopy(r) {
 		r.w.Error(movedError(p, r.slot))
 		if r.resumed == nil { // the session of a parked read has gone on meanwhile
 			n.noteRedirect(r.session, p)

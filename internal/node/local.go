@@ -139,5 +139,5 @@ func (n *Node) runWithoutSession(r *request, fromCopy bool) bool {
 
 func (n *Node) answerFromOwnCopy(r *request) bool {
 	slot, keys := exec.SlotOf(r.cmd, r.args)
-	return keys == exec.OneSlot && n.answerFromCopy(nil, r.db, r.cmd, r.args, slot, r.w)
+	return keys == exec.OneSlot && n.answerFromCopy(&request{db: r.db, cmd: r.cmd, args: r.args, slot: slot, w: r.w})
 }

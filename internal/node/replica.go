@@ -15,7 +15,6 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -182,61 +181,6 @@ func (c *copies) waitCommand(ctx context.Context, s Session, args [][]byte, w *r
 		defer c.waiting.Add(-1)
 		w.Int(int64(c.waitForCopies(ctx, s, int(max(min(enough, topology.MaxReplicas+1), 0)))))
 	}
-}
-
-// readCopy executes a command that only reads on the copies of a slot, for a
-// client that takes them, if they are those of the slot's owner and have all keys:
-// what a copy lacks, the owner may have. Otherwise it does nothing.
-func (n *Node) readCopy(s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
-	return s != nil && s.ReadOnly() && n.answerFromCopy(s, dbOf(s), cmd, args, slot, w)
-}
-
-func (n *Node) answerFromCopy(s Session, db dbkey.DB, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
-	if cmd.ID.Is(command.Script) || !readOnly(cmd, args) {
-		return false
-	}
-	all := n.barrier.Copies()
-	of, ok := all.Of(slot)
-	if !ok {
-		return false
-	}
-	latest, last := n.copies.isLatest(of, slot)
-	if !latest {
-		return false
-	}
-	var room [32]int
-	keys := cmd.AppendKeys(room[:0], args)
-	tx := n.eng.LockAny(slot)
-	tx.Select(db)
-	has := tx.IsReplica()
-	for _, k := range keys {
-		has = has && (last || tx.Has(args[k]))
-	}
-	if still, ok := all.Of(slot); !has || !ok || still != of || (all.Reserve(slot) && !last) {
-		tx.Unlock()
-		return false
-	}
-	n.under(s, db, cmd, args, slot, tx, w)
-	n.copies.reads.add(s)
-	return true
-}
-
-// isLatest tells whether a copy of a process is of what was served last: the process is
-// the owner of the slot, or it is gone and this node is to take over. As long as the copy
-// is here, nobody whom this node knows has opened the slot (ADR 12). In the second case it
-// is all that is left: what it lacks is absent, now and when the slot is opened.
-func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
-	p := c.n.pub.Load()
-	owner := p.view.OwnerMember(slot)
-	switch {
-	case owner == nil:
-		return false, false
-	case owner.ID == c.n.id:
-		i, in := p.view.Index(of.ID)
-		last = (!in || p.view.Member(i).Boot != of.Boot) && !c.n.barrier.Copies().Lagging(slot)
-		return last, last
-	}
-	return owner.ID == of.ID && owner.Boot == of.Boot, false
 }
 
 // routeToCopies makes the router's tables name the replicas from now on. A server never needs that.

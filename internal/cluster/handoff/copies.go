@@ -21,13 +21,14 @@ const maxCopied = 1 << 16
 
 // Flags in the tag of a slot's copies.
 const (
-	secondCopy  = 1 << 31 // another node has the first copies
-	laggingCopy = 1 << 30 // see Lagging
-	crowdedOut  = 1 << 29 // see CrowdedOut
-	reserveCopy = 1 << 28 // see reserve.go
-	backupCopy  = 1 << 26 // see backup.go
-	passingCopy = 1 << 25 // of a backup: its giver is about to give the slot up
-	copyFlags   = secondCopy | laggingCopy | crowdedOut | reserveCopy | backupCopy | passingCopy
+	secondCopy    = 1 << 31 // another node has the first copies
+	laggingCopy   = 1 << 30 // see Lagging
+	crowdedOut    = 1 << 29 // see CrowdedOut
+	reserveCopy   = 1 << 28 // see reserve.go
+	backupCopy    = 1 << 26 // see backup.go
+	passingCopy   = 1 << 25 // of a backup: its giver is about to give the slot up
+	inheritedCopy = 1 << 24 // of a reserve: see Inherited
+	copyFlags     = secondCopy | laggingCopy | crowdedOut | reserveCopy | backupCopy | passingCopy | inheritedCopy
 
 	// unclaimedCopy marks a reserve that no stream feeds. It is none of copyFlags, so Write and Held pass it over.
 	unclaimedCopy = 1 << 27

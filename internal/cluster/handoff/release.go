@@ -108,6 +108,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		if lost, ok := b.holders.replace(slot, q.From, q.Ask, b.cur, b.now()); ok {
 			inventory.Lost = append(inventory.Lost, reconcile.Loss{Slot: slot, Holder: lost})
 		}
+		inherited := b.copies.ofPredecessor(slot, q.From)
 		if b.slots.Serving(slot) {
 			b.park(slot, true)
 		} else {
@@ -116,6 +117,9 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		if p, ok := b.parked[slot]; ok && b.exportable(p) {
 			b.lastAsk = term
 			c := b.export(slot, q, pull.Has(slot))
+			if inherited && b.copies.Reserve(slot) {
+				b.copies.tags[slot].Or(inheritedCopy)
+			}
 			if p.live && c.Used() {
 				used.Add(slot)
 			}

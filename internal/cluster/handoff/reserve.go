@@ -19,9 +19,11 @@ import (
 // So does a stand-in whose owner returns. A giver that is not to hold the copies keeps a reserve too if it has room, until
 // the new holder has them all.
 //
-// A reserve takes over like any copies. But it answers no read, and is never sealed or in sync, so it can yield an
-// old value only after a crash. Package replica has the owner's side. An owner without replicas would never send
-// a change, so nothing is kept for it: its crash would bring back all that it had deleted.
+// A reserve takes over like any copies. But it answers no read unless it is Inherited, and is never sealed or in sync,
+// so it can yield an old value only after a crash.
+//
+// Package replica has the owner's side. An owner without replicas would never send a change, so nothing
+// is kept for it: its crash would bring back all that it had deleted.
 
 // claimWithin is how long a reserve waits for its owner. Meanwhile it hears of no change.
 const claimWithin = time.Minute
@@ -31,6 +33,17 @@ func (c *Copies) Reserve(slot uint16) bool { return c.tags[slot%MaxSlots].Load()
 
 // Unclaimed tells whether they are a reserve that no stream feeds.
 func (c *Copies) Unclaimed(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&unclaimedCopy != 0 }
+
+// Inherited tells whether they are an unclaimed reserve that was the copies of its owner's previous process.
+// Nobody has served the slot in between, and the owner claims the reserve as soon as it does.
+func (c *Copies) Inherited(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&inheritedCopy != 0 }
+
+// ofPredecessor tells whether a slot has ordinary copies of an earlier process of the same node.
+func (c *Copies) ofPredecessor(slot uint16, p Peer) bool {
+	of, ok := c.Of(slot)
+
+	return ok && of.ID == p.ID && of.Boot < p.Boot && !c.Reserve(slot) && !c.Lagging(slot)
+}
 
 // reserves tells whether the entries of a parked branch become a reserve when they are exported. They
 // must be all that the slot holds.

@@ -66,6 +66,8 @@ func (v *Receiver) take(a *arrival, b *Batch) {
 		a.answer.Differs = held.Len() != b.Count || sumOf(&held) != b.Sum
 		if a.answer.Differs {
 			a.answer.Held = held.Ranges()
+		} else { // every slot that is held here is being fed
+			a.in.noteHeartbeat(b)
 		}
 	}
 }
@@ -131,6 +133,7 @@ func (v *Receiver) changeSlot(a *arrival, r *record) {
 			v.run.EndCopies(p, r.slot)
 		}
 	case recordSeal:
+		a.in.sealedAt.Store(v.eng.Now() - a.late)
 		a.in.sealed.Store(p.Boot)
 		v.run.SealCopies(p, r.slot, max(v.eng.Now()-a.late-r.ttl, 1))
 	case recordRank:

@@ -142,6 +142,7 @@ func (t *target) heartbeat(now int64) {
 	t.mu.Lock()
 	t.prunePaged()
 	t.queue.shrink()
+	date := t.sentUntil(now)
 	var held handoff.Set
 	t.used.Each(func(slot uint16) {
 		if state := t.slots[slot]; state >= copyFills || state == copyInSync {
@@ -154,7 +155,7 @@ func (t *target) heartbeat(now int64) {
 	t.refill.wanted.shrink()
 	t.heat.wanted.shrink()
 
-	w := t.newWriter(now)
+	w := t.newWriter(date)
 	w.needsAnswer = true
 	w.b.Count = held.Len()
 	w.b.Sum = sumOf(&held)

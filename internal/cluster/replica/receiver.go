@@ -48,7 +48,9 @@ type inbound struct {
 	former int64        // best, before it last began anew
 	used   atomic.Int64 // ms
 
-	sealed atomic.Uint64 // the boot of the latest process that has sealed copies
+	sealed   atomic.Uint64            // the boot of the latest process that has sealed copies
+	sealedAt atomic.Int64             // ms
+	current  atomic.Pointer[currency] // nil before the first heartbeat
 
 	untold untold
 

@@ -24,6 +24,22 @@ type mutant struct {
 
 var mutants = []mutant{
 	{
+		name:    "a replica of any age answers",
+		file:    "../node/replica_read.go",
+		right:   "CurrentWithin(of, age)",
+		wrong:   "CurrentWithin(of, 100*age)",
+		script:  "replicas-fall-behind",
+		finding: "old",
+	},
+	{
+		name:    "a restart in place silences the replicas",
+		file:    "../node/replica_read.go",
+		right:   "all.Inherited(slot) || c.receiver",
+		wrong:   "c.receiver",
+		script:  "replicas-fall-behind",
+		finding: "lost",
+	},
+	{
 		name:    "writes that waited through a freeze run",
 		file:    "../node/health.go",
 		right:   "n.front.StoodStill(stood)",

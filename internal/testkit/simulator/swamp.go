@@ -65,6 +65,10 @@ func (d *author) addSlowness(seed uint64) {
 		d.say("wait %v", calmAfter+time.Second)
 		d.say("strand a by=%s", pick(d, []string{"cut", "freeze"}))
 		d.say("wait %v", 2*calmAfter)
+	case seed%60 == 57:
+		d.say("wait %v", calmAfter+time.Second)
+		d.say("outrun a")
+		d.say("wait %v", 2*calmAfter)
 	case seed%20 == 11:
 		d.say("late a %dms", pick(d, []int{60, 400, 1300}))
 		d.say("weigh a 2")

@@ -42,6 +42,7 @@ var verbs = map[string]verb{
 	"slow":   {"NODE DURATION", 2, (*world).slow},
 	"swamp":  {"NODE DURATION", 2, (*world).swamp},
 	"strand": {"NODE [by=cut|freeze]", 1, (*world).strand},
+	"outrun": {"NODE [by=lag|restart]", 1, (*world).outrun},
 	"heal":   {"", 0, func(w *world, _ Act) bool { return w.heal() }},
 	"outage": {"DURATION", 1, (*world).outage},
 	"wait":   {"DURATION|settled|stopped", 1, (*world).wait},

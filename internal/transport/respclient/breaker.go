@@ -37,7 +37,7 @@ func (w *wire) addSilence(passed time.Duration) {
 	}
 }
 
-// failFast ends a new call if the breaker of its node is open, and reports whether it did.
+// failFast ends a new call if the breaker of its node is open and no replica can be asked, and reports whether it did.
 func (p *Pipeline) failFast(c *Call) bool {
 	if p.closed {
 		return false
@@ -48,6 +48,11 @@ func (p *Pipeline) failFast(c *Call) bool {
 	}
 	err := p.o.Breaker.Check(w.addr)
 	if err == nil {
+		return false
+	}
+
+	if holder, _ := p.replicaFor(c); holder != nil {
+		p.beginDetours()
 		return false
 	}
 

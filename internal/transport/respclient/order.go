@@ -47,7 +47,7 @@ func (s *slotOrder) add(w *wire) { s.sent, s.via = s.sent+1, w.id }
 
 // settle returns to the steady state if it can.
 func (p *Pipeline) settle() {
-	if p.slots == nil || len(p.held) > 0 {
+	if p.slots == nil || len(p.held) > 0 || p.m.now < p.detoursUntil {
 		return
 	}
 	p.byOwner = append(p.byOwner[:0], p.wires[p.o.Addr])

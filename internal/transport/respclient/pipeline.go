@@ -35,6 +35,10 @@ type Call struct {
 	Impatient bool
 	// Tracked asks the server to report changes of the keys that it reads; see Tracking.
 	Tracked bool
+	// MayLag lets a replica answer a read while the owner is silent. The Pipeline may clear it.
+	MayLag bool
+
+	replicaAge int32 // ms that the present attempt allows; 0: it goes to the owner
 
 	// Written is when it last went to a socket; 0: never.
 	Written time.Duration
@@ -49,6 +53,7 @@ type retryState struct {
 	refusals  int
 	alone     bool // the server may put it off again and yet execute those behind it
 	repeated  bool // after a broken connection
+	detoured  bool // a replica has refused it
 	cause     *Error
 }
 
@@ -71,6 +76,8 @@ type PipelineOptions struct {
 	Capability string
 	// Breaker may be nil.
 	Breaker Breaker
+	// Replicas, if set, allows detours for calls with MayLag. It needs Router and Ordered.
+	Replicas Replicas
 }
 
 // Pipeline sends calls to the owners of their slots, over one connection per node, and follows redirects.
@@ -86,7 +93,8 @@ type Pipeline struct {
 	stale  bool    // a held call needs a new table
 	closed bool
 
-	tracking *Tracking // nil for most
+	tracking     *Tracking     // nil for most
+	detoursUntil time.Duration // see beginDetours
 
 	slots   *[ring.Slots]slotOrder // nil while it is steady; see order.go
 	table   *Table                 // of the steady state
@@ -132,11 +140,14 @@ func (p *Pipeline) place(c *Call) {
 		c.To.Receive(nil, &Error{Err: errs.ErrClosed, kind: kindClosed})
 		return
 	}
+	if c.retry != nil && c.retry.detoured && p.failFast(c) { // Submit has let it pass only for the replica
+		return
+	}
 	if slot.held || c.retry != nil && c.retry.notBefore > p.m.now {
 		p.hold(c)
 		return
 	}
-	switch w := p.wireFor(c); {
+	switch w := p.nextWire(c); {
 	case w == nil:
 		p.stale = true
 		p.hold(c)
@@ -167,6 +178,11 @@ func (p *Pipeline) wireFor(c *Call) *wire {
 	} else if p.o.Router != nil {
 		addr = p.o.Router.Table().Addr(c.Slot)
 	}
+	return p.wireTo(addr)
+}
+
+// wireTo returns nil for the empty address.
+func (p *Pipeline) wireTo(addr string) *wire {
 	w := p.wires[addr]
 	if w == nil && addr != "" {
 		w = newWire(p, addr)
@@ -229,6 +245,10 @@ func (p *Pipeline) whyHeld(c *Call) error {
 // answered ends a call with its reply, or holds it for another attempt.
 func (p *Pipeline) answered(w *wire, c *Call, reply []byte) {
 	if reply[0] != '-' || !p.refused(w, c, reply) {
+		if c.replicaAge > 0 {
+			c.replicaAge = 0 // the call may be submitted again
+			p.o.Replicas.Answered()
+		}
 		p.landed(c)
 		c.To.Receive(reply, nil)
 		return
@@ -261,6 +281,11 @@ func (p *Pipeline) refused(w *wire, c *Call, reply []byte) bool {
 	r.cause, r.ask = next.Cause, next.Ask
 	if next.Moved != "" && next.Slot != c.Slot { // the caller could not tell the key
 		r.ask = next.Moved
+	}
+	if c.replicaAge > 0 && next.Moved != "" {
+		c.MayLag = false
+		r.detoured = true
+		r.cause = nil // if the call fails, then by its owner's silence
 	}
 	r.notBefore = p.m.now + next.Pause(r.refusals)
 	return true

@@ -128,6 +128,8 @@ func (p *pool) close() {
 // endpoint is one address and its connection. The connection is dialled on demand;
 // all who need it share one dial, which goes on when they leave.
 type endpoint struct {
+	heardAt atomic.Int64 // when a Pipeline last got bytes from it; see wire.noteHeard
+
 	pool *pool
 	addr string
 	conn atomic.Pointer[Conn]

@@ -21,26 +21,36 @@ func (w *wire) followFailover() {
 	router.refreshSoon("", false)
 
 	table := router.Table()
+	moved := w.withdraw(func(c *Call) bool { return table.Addr(c.Slot) != w.addr && c.repeatable() })
+	for _, c := range moved {
+		c.setback().repeated = true
+	}
+}
+
+// withdraw holds the waiting calls of those slots in which all may leave, and returns them.
+func (w *wire) withdraw(mayLeave func(*Call) bool) (held []*Call) {
 	waiting := w.pending[w.head:]
 	stays := map[uint16]bool{}
 	for _, entry := range waiting {
-		if c := entry.call; c != nil && table.Addr(c.Slot) != w.addr && !c.repeatable() {
+		if c := entry.call; c != nil && !stays[c.Slot] && !mayLeave(c) {
 			stays[c.Slot] = true
 		}
 	}
 
 	for i, entry := range waiting {
 		c := entry.call
-		if c == nil || table.Addr(c.Slot) == w.addr || stays[c.Slot] {
+		if c == nil || stays[c.Slot] {
 			continue
 		}
 
 		w.p.track()
 		waiting[i].call = nil // a late reply is dropped
-		c.setback().repeated = true
 		w.p.landed(c)
 		w.p.hold(c)
+		held = append(held, c)
 	}
+
+	return held
 }
 
 // repeatable reports whether a call may be sent again although it may have run.

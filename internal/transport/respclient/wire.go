@@ -37,6 +37,8 @@ type wire struct {
 	notBefore time.Duration // of the next dial
 	cause     error         // why there is no connection
 	denied    bool          // the password was wrong, or the database was refused
+	downUntil time.Duration // without a connection, the node counts as silent until then
+	heardAt   time.Duration // see noteHeard
 
 	out     []byte
 	written int64 // bytes so far
@@ -76,6 +78,9 @@ func (w *wire) send(c *Call) {
 	if c.retry != nil && c.retry.ask != "" {
 		c.retry.ask = ""
 		w.append(nil, []byte(asking), 0)
+	}
+	if c.replicaAge > 0 {
+		w.allowReplica(c)
 	}
 	if c.Preface != nil {
 		w.append(nil, c.Preface, 0)
@@ -165,6 +170,7 @@ func (w *wire) read() error {
 	w.in.filled(n)
 	w.silent, w.fails = 0, 0
 	w.p.o.Breaker.Heard(w.addr)
+	w.noteHeard()
 	for {
 		reply, err := w.in.next()
 		switch {
@@ -229,6 +235,7 @@ func (w *wire) expire(passed time.Duration) {
 		r.refreshSoon("", false)
 	}
 	w.addSilence(passed)
+	w.divertReads()
 	w.followFailover()
 	if w.silent > w.p.o.Conn.StallAfter {
 		w.fail(errStalled)
@@ -274,6 +281,10 @@ func (w *wire) fail(cause error) {
 // down notes why there is no connection. Only a repeated failure delays the next dial.
 func (w *wire) down(cause error) {
 	w.cause, w.denied, w.notBefore = cause, errors.Is(cause, errs.ErrAuth) || errors.Is(cause, errDatabase), w.p.m.now
+	w.downUntil = 0
+	if Refused(cause) || errors.Is(cause, errStalled) {
+		w.downUntil = w.p.m.now + downKnown
+	}
 	w.fails++
 	if w.fails > 1 {
 		w.notBefore += backOff(min(w.fails-1, maxDialFails))

@@ -289,8 +289,9 @@ func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 	if (s.replyOff || s.skip) && !s.confirms(cmd) {
 		s.w.Buf = s.w.Buf[:s.mark]
 	}
-	if s.nextReading != 0 && (cmd == nil || cmd.ID != command.ClientCapa) {
+	if (s.nextReading != 0 || s.replicaAge != 0) && (cmd == nil || cmd.ID != command.ClientCapa) {
 		s.nextReading = 0
+		s.replicaAge = 0
 	}
 	if s.relayed {
 		s.noteDatabase(cmd, args)

@@ -70,6 +70,7 @@ type Client interface {
 	Library() string
 	Proto() int
 	ReadOnly() bool
+	ReplicaAge() int64
 	TriesAgain() bool
 	ReadsFresh() bool
 	DB() dbkey.DB

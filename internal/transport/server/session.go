@@ -66,6 +66,7 @@ type Session struct {
 	relayed       bool    // the server has a Relay; any goroutine may read it
 	reading       Reading // of all commands
 	nextReading   Reading // of the next one; 0: the same
+	replicaAge    int64   // of the next one; see ReplicaAge
 	lane          uint8   // see Lane
 	lastSeen      *command.Command
 	replyOff      bool // CLIENT REPLY OFF

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
+)
+
+// readCopy is answerFromCopy for a client that has asked for copies.
+func (n *Node) readCopy(r *request) bool {
+	return r.session != nil && (r.session.ReadOnly() || r.replicaAge() > 0) && n.answerFromCopy(r)
+}
+
+// replicaAge is by how many ms a copy that answers may be behind; 0: there is no limit.
+func (r *request) replicaAge() int64 {
+	if r.session == nil || r.resumed != nil { // the session of a parked read has gone on meanwhile
+		return 0
+	}
+
+	return r.session.ReplicaAge()
+}
+
+// answerFromCopy executes a command that only reads on the copies of its slot, if they are the latest
+// and have all keys: what a copy lacks, the owner may have. Otherwise it does nothing.
+func (n *Node) answerFromCopy(r *request) bool {
+	if r.cmd.ID.Is(command.Script) || !readOnly(r.cmd, r.args) {
+		return false
+	}
+
+	all := n.barrier.Copies()
+	of, ok := all.Of(r.slot)
+	if !ok {
+		return false
+	}
+	inherited := all.Inherited(r.slot)
+	latest, last := n.copies.isLatest(of, r.slot)
+	age := r.replicaAge()
+	if age > 0 {
+		latest = latest && n.copies.receiver.CurrentWithin(of, age)
+		last = false // the client takes this node for a replica, which knows of no absence
+	}
+	fed := latest && (!inherited || last)
+	if !fed && !n.copies.bridgesRestart(of, r.slot, age) {
+		return false
+	}
+
+	var room [32]int
+	tx := n.eng.LockAny(r.slot)
+	tx.Select(r.db)
+	bridging := inherited && !fed && all.Inherited(r.slot)
+	has := bridging || (tx.IsReplica() && (last || !all.Reserve(r.slot)))
+	for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
+		has = has && (last || tx.Has(r.args[k]))
+	}
+	if still, ok := all.Of(r.slot); !has || !ok || still != of {
+		tx.Unlock()
+		return false
+	}
+
+	n.under(r.session, r.db, r.cmd, r.args, r.slot, tx, r.w)
+	n.copies.reads.add(r.session)
+
+	return true
+}
+
+// bridgesRestart tells whether copies are what the slot's owner had when it stopped, at most age ms ago.
+// Its next process holds its clients until it has all slots, so only the copies can answer. They need a limit
+// even if the client has set none: that process may begin to serve and fail to tell this node.
+func (c *copies) bridgesRestart(of handoff.Peer, slot uint16, age int64) bool {
+	all := c.n.barrier.Copies()
+	owner := c.n.View().OwnerMember(slot)
+	if owner == nil || owner.ID != of.ID || all.Lagging(slot) {
+		return false
+	}
+
+	stopped := all.Inherited(slot) || c.receiver.SealedBy(of)
+
+	return stopped && c.receiver.SealedWithin(of.ID, cmp.Or(age, respclient.MaxReplicaAge.Milliseconds()))
+}
+
+// isLatest tells whether a copy of a process is of what was served last: the process is
+// the owner of the slot, or it is gone and this node is to take over. As long as the copy
+// is here, nobody whom this node knows has opened the slot (ADR 12). In the second case it
+// is all that is left: what it lacks is absent, now and when the slot is opened.
+func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
+	p := c.n.pub.Load()
+	owner := p.view.OwnerMember(slot)
+	switch {
+	case owner == nil:
+		return false, false
+	case owner.ID == c.n.id:
+		i, in := p.view.Index(of.ID)
+		last = (!in || p.view.Member(i).Boot != of.Boot) && !c.n.barrier.Copies().Lagging(slot)
+		return last, last
+	}
+	return owner.ID == of.ID && owner.Boot == of.Boot, false
+}

@@ -1,0 +1,23 @@
+package server
+
+import (
+	"bytes"
+
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// declareReplicaAge handles CLIENT CAPA next-replica=<ms>. It takes the place of READONLY for one command.
+// An earlier release ignores the word and redirects, so it never gives an answer of unknown age.
+func (s *Session) declareReplicaAge(word []byte) {
+	digits, found := bytes.CutPrefix(word, []byte("next-replica="))
+	if !found {
+		return
+	}
+
+	if age, ok := resp.ParseInt(digits); ok && age > 0 {
+		s.replicaAge = age
+	}
+}
+
+// ReplicaAge is by how many ms a replica that answers the current command may be behind; 0 if the client has not said.
+func (s *Session) ReplicaAge() int64 { return s.replicaAge }
