@@ -76,7 +76,8 @@ func (a *account) pipeline(l *loopState, u *upstream, sh *shape, proto int) *res
 			r.pipe.Close()
 		}
 		*r = route{sh, l.NewPipeline(respclient.PipelineOptions{Conn: u.connOptions(&a.credentials, proto),
-			Router: u.table(sh), Addr: sh.addr, Ordered: sh.native && sh.cluster, Capability: u.p.capability(sh), Breaker: &u.breakers})}
+			Router: u.table(sh), Addr: sh.addr, Ordered: sh.native && sh.cluster, Capability: u.p.capability(sh), Breaker: &u.breakers,
+			Replicas: u.replicas(sh)})}
 		if a.closed.Load() {
 			r.pipe.Close()
 		}

@@ -43,12 +43,17 @@ func (l tcpListener) Addr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(l.Listener.Addr().String()))
 }
 
-func withFreezer(t *testing.T, o Options, test func(*freezer)) {
+func withFreezer(t *testing.T, o Options, test func(*freezer)) { withReplicas(t, 0, o, test) }
+
+func withReplicas(t *testing.T, replicas int, o Options, test func(*freezer)) {
 	synctest.Test(t, func(t *testing.T) {
 		sim := clustertest.NewSim(t)
 		defer sim.Close()
 		sim.Net.Buffered = true
-		sim.Change = func(n *node.Options) { n.Password = o.Upstream.Password }
+		sim.Change = func(n *node.Options) {
+			n.Password = o.Upstream.Password
+			n.Replicas = replicas
+		}
 		sim.Add("a")
 		sim.Add("b", "a")
 		sim.Add("c", "a")
@@ -58,7 +63,7 @@ func withFreezer(t *testing.T, o Options, test func(*freezer)) {
 		o.Addr = "127.0.0.1:6379"
 		o.MemcachedAddr = "127.0.0.1:11211"
 		o.Timeout = cmp.Or(o.Timeout, time.Second)
-		o.Server = server.Options{IO: server.IOStd, Unprotected: true}
+		o.Server = server.Options{IO: server.IOStd, Unprotected: true, Loops: o.Server.Loops}
 		f := &freezer{t: t, sim: sim}
 		o.Upstream.Dialer = f.dialUpstream
 		o.listen = func(addr string) net.Listener { return tcpListener{sim.Net.Listen("proxy", addr)} }

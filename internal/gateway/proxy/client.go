@@ -146,6 +146,7 @@ func (c *client) execute(u *upstream, j *job) {
 	ctx, cancel := context.WithDeadline(c.p.ctx, c.p.started.Add(r.call.Deadline))
 	defer cancel()
 	r.call.Written = time.Since(c.p.started)
+	r.beginWrite(&j.Command)
 	switch {
 	case err != nil:
 		r.fail(unavailable(err))
@@ -166,6 +167,7 @@ func (c *client) execute(u *upstream, j *job) {
 		r.disown(&j.Command)
 		c.runDedicated(ctx, u, j)
 	}
+	r.endWrite()
 	c.p.near.Ran(j.Args)
 	for _, queued := range j.Queued {
 		c.p.near.Ran(queued.Args)

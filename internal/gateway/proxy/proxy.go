@@ -47,6 +47,8 @@ type Options struct {
 	WaitForHungNodes bool
 	// FailHungSooner takes a node for hung after two timeouts, if those are shorter than longestPause.
 	FailHungSooner bool
+	// ReplicaReads lets a replica answer reads while their owner is silent.
+	ReplicaReads bool
 	// WholeTransactions refuses every transaction across slots, even a batch of unconditional writes.
 	WholeTransactions bool
 	// MaxDedicated bounds the connections that clients have to themselves, and likewise the clients
@@ -90,6 +92,7 @@ type Proxy struct {
 
 	near       *nearcache.Cache // nil without Options.NearBytes
 	nearRouter *respclient.Router
+	replicas   *replicaReads // nil without Options.ReplicaReads
 
 	requests, splits  sync.Pool
 	catalog           atomic.Pointer[catalog]
@@ -151,6 +154,9 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.catalog.Store(new(catalog))
 	p.miss.Store(o.MissOnFailure)
 	p.wholeTransactions.Store(o.WholeTransactions)
+	if o.ReplicaReads {
+		p.replicas = new(replicaReads)
+	}
 	p.params = p.newParams()
 	if o.Plan != nil {
 		p.addPlanParams()

@@ -38,6 +38,7 @@ type request struct {
 	exempt  exemption
 	hurried atomic.Bool // see Hurry
 	readKey uint64      // see noteHabits; 0: none
+	cells   []int       // see beginWrite
 
 	// A short request stays here, and then a short reply, which saves two cache misses.
 	short [96]byte
@@ -133,6 +134,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	c.inFlight++
 	if !cmd.Spec.Flags.Has(command.ReadOnly) {
 		c.writing++
+		r.beginWrite(cmd)
 		if c.patience != nil {
 			c.noteStores(cmd)
 		}
@@ -141,6 +143,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		r.call.Preface = r.preface()
 	}
 	c.noteHabits(r, cmd)
+	r.call.MayLag = c.p.replicas != nil && r.takesReplica(cmd)
 	r.convert = r.proto == 3 && !sh.resp3
 	slot := noKeys
 	if sh.cluster && cmd.Spec.OneKey() && len(cmd.Args) > 1 {
@@ -216,6 +219,7 @@ func (r *request) complete() {
 	c := r.c
 	if !r.cmd.Flags.Has(command.ReadOnly) {
 		c.writing--
+		r.endWrite()
 	}
 	c.inFlight--
 	if c.inFlight == 0 && c.running {
@@ -242,9 +246,11 @@ func (r *request) finish(now time.Duration) {
 // args decodes the command that was sent.
 //
 // Only rare paths need the arguments again, so they are not kept.
-func (r *request) args() [][]byte {
+func (r *request) args() [][]byte { return argsOf(&r.call) }
+
+func argsOf(call *respclient.Call) [][]byte {
 	var args [][]byte
-	for _, e := range decode(r.call.Bytes).Elems {
+	for _, e := range decode(call.Bytes).Elems {
 		args = append(args, e.Str)
 	}
 	return args

@@ -118,6 +118,7 @@ func (r *request) split(args [][]byte) {
 		}
 		p.call.Bytes, p.call.To, p.call.Deadline, p.call.Slot, p.call.Read = w.Buf[start:], p, r.call.Deadline, ring.Slot(own[0]), read
 		p.call.Tracked, p.call.Preface = r.tracked, r.call.Preface
+		p.call.MayLag = r.call.MayLag
 		pipe.Submit(&p.call)
 	}
 	s.requests = w.Buf

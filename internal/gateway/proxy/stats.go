@@ -131,6 +131,7 @@ func (p *Proxy) figures() []figure {
 		{"ready", ready, "1 while the upstream answers and the proxy is not draining."},
 		{"nodes", int64(len(p.sides[New].nodes())), "Upstream nodes that serve slots."},
 		{"hung_nodes", p.sides[New].breakers.countOpen(), "Upstream nodes that get no commands, because they answer nothing."},
+		{"replica_reads_total", p.replicas.count(), "Reads that a replica answered, because their owner was silent."},
 		{"clients", st.Connected, "Connected clients."},
 		{"in_flight", int64(inFlight), "Commands that wait for their replies."},
 		{"paused_clients", int64(paused), "Clients that are not read until replies have arrived or been read."},

@@ -24,6 +24,7 @@ var production = []struct {
 	{key: "after-crash", value: AfterCrashKeep, clusterOnly: true},
 	{key: "key-classes", value: SessionClass},
 	{key: "spared-collections", value: "10"},
+	{key: "replica-reads", value: "on"},
 }
 
 // FromProfile returns the profile's value for a key, or "". It reads addr, single and profile,

@@ -20,6 +20,7 @@ type Proxy struct {
 	InFlight, Links   int
 	SplitTransactions bool
 	FailFast          string
+	ReplicaReads      bool
 }
 
 // Upstream says how a proxy reaches the servers behind it.
@@ -47,6 +48,8 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "what MGET through the proxy answers when a node fails: an error, or null for that node's keys"},
 		{Name: "fail-fast", Default: auto, Example: "off", Kind: toggleOrAuto(&p.FailFast),
 			Usage: "fail commands at once while their node hangs: with auto after a silence of 3s or of timeout, whichever is longer; with on already once a command and then a PING have timed out"},
+		{Name: "replica-reads", Default: "off", Example: "on", Kind: toggle(&p.ReplicaReads),
+			Usage: "let the proxy read from a replica once the owner has been silent for 300ms; the answer can be up to 15s behind writes that go past this proxy"},
 		{Name: "split-transactions", Default: "on", Example: "off", Kind: toggle(&p.SplitTransactions),
 			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH, and RENAME into a copy and a delete; off answers CROSSSLOT"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
