@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"math"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -15,9 +16,9 @@ func (s *Session) declareReplicaAge(word []byte) {
 	}
 
 	if age, ok := resp.ParseInt(digits); ok && age > 0 {
-		s.replicaAge = age
+		s.replicaAge = uint16(min(age, math.MaxUint16)) // a lower limit is always safe
 	}
 }
 
 // ReplicaAge is by how many ms a replica that answers the current command may be behind; 0 if the client has not said.
-func (s *Session) ReplicaAge() int64 { return s.replicaAge }
+func (s *Session) ReplicaAge() int64 { return int64(s.replicaAge) }

@@ -66,7 +66,6 @@ type Session struct {
 	relayed       bool    // the server has a Relay; any goroutine may read it
 	reading       Reading // of all commands
 	nextReading   Reading // of the next one; 0: the same
-	replicaAge    int64   // of the next one; see ReplicaAge
 	lane          uint8   // see Lane
 	lastSeen      *command.Command
 	replyOff      bool // CLIENT REPLY OFF
@@ -82,6 +81,8 @@ type Session struct {
 	doubt     atomic.Pointer[doubt] // nil unless its bytes may have waited: late.go
 	cameAwake bool                  // it connected just after a standstill; under the mutex of the server
 	probed    bool                  // the kernel probes its client often; owned by watchReach
+
+	replicaAge uint16 // of the next command, see ReplicaAge; owned by the goroutine that drives the session
 
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
