@@ -211,7 +211,7 @@ func TestPageOfOldRowsIsNeitherStoredNorSharedWithFreshReads(t *testing.T) {
 
 func TestSecondLookSparesTheOriginAShortPause(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
-		for secondLook, want := range map[bool]string{true: "kept", false: "v"} {
+		readLate := func(secondLook bool, want string) {
 			c := w.process(options{SecondLook: secondLook})
 			w.ok(c.Set(w.Context(), want, "kept"))
 
@@ -222,7 +222,9 @@ func TestSecondLookSparesTheOriginAShortPause(t *testing.T) {
 			wait()
 			pass(time.Second)
 		}
-		w.loaded(1)
+		readLate(true, "kept")
+		w.loaded(0)
+		readLate(false, "v")
 
 		// If the node stays silent, the load still fits a deadline that is shorter than a whole second look.
 		c := w.process(options{SecondLook: true})
