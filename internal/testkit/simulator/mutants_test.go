@@ -32,6 +32,14 @@ var mutants = []mutant{
 		finding: "old",
 	},
 	{
+		name:    "a replica of any age answers after a restart",
+		file:    "../node/replica_read.go",
+		right:   "of.ID, cmp.Or(age,",
+		wrong:   "of.ID, 100*cmp.Or(age,",
+		script:  "replicas-fall-behind",
+		finding: "old",
+	},
+	{
 		name:    "a restart in place silences the replicas",
 		file:    "../node/replica_read.go",
 		right:   "all.Inherited(slot) || c.receiver",
