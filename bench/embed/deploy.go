@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -84,8 +85,9 @@ func (d deploy) startTraffic(f *fleet) (stop func() int64) {
 		ctx, cancel := context.WithTimeout(f.ctx, time.Second)
 		defer cancel()
 
-		if service.Ask(ctx, fmt.Sprintf("http://%s/row/%s%d", in.HTTP, d.prefix, rand.N(d.keys)), nil) != nil {
-			failed.Add(1)
+		err := service.Ask(ctx, fmt.Sprintf("http://%s/row/%s%d", in.HTTP, d.prefix, rand.N(d.keys)), nil)
+		if err != nil && failed.Add(1) == 1 {
+			log.Printf("%s: the first failed read: %v", d.title, err)
 		}
 	}
 
