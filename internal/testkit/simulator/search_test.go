@@ -24,7 +24,8 @@ var (
 
 const (
 	// maxUnchecked is Summary.Unchecked of the fixed seeds, with a margin for the turns of goroutines.
-	maxUnchecked = 10.0
+	// It is usually 9.1 to 9.4. Now and then a site is split in a run of seed 12, which adds 1.4.
+	maxUnchecked = 11.5
 	// repeats is how often a failing script is run to say how often it fails.
 	repeats = 5
 	// runLimit is real time. A goroutine that spins stops the virtual clock for good.
