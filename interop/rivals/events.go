@@ -10,6 +10,7 @@ import (
 const (
 	takeoverLimit = time.Minute
 	stallLength   = 400 * time.Millisecond
+	respawnDelay  = 100 * time.Millisecond // systemd's default
 	// A woken machine is killed wokenLife after it has slots again, or after wokenLimit without any.
 	wokenLife  = 500 * time.Millisecond
 	wokenLimit = 5 * time.Second
@@ -36,6 +37,7 @@ var events = map[string]event{
 	"freeze":   {script: (*run).freeze, away: 1},
 	"kill":     {script: (*run).kill, away: 1},
 	"silent":   {script: (*run).silent, away: 1},
+	"respawn":  {script: (*run).respawn, away: 1},
 
 	"bulk-kill":   {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, 0) }, away: 1},
 	"stall-kill":  {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, stallLength) }, away: 1},
@@ -100,6 +102,15 @@ func (r *run) kill(ctx context.Context) error {
 	return r.replace(ctx)
 }
 
+// respawn is a crash under a supervisor, which starts the process again before anybody has taken over.
+func (r *run) respawn(ctx context.Context) error {
+	r.crash()
+	if err := proc.Pause(ctx, respawnDelay); err != nil {
+		return err
+	}
+	return r.startAgain(ctx)
+}
+
 // silent is a machine that loses power. Unlike after a kill, nothing tells its peers and clients.
 func (r *run) silent(ctx context.Context) error {
 	r.mark("machine %d falls silent", r.victim)
@@ -119,6 +130,10 @@ func (r *run) replace(ctx context.Context) error {
 	}
 
 	r.cluster.Kill(r.victim) // if it was only silent
+	return r.startAgain(ctx)
+}
+
+func (r *run) startAgain(ctx context.Context) error {
 	r.mark("machine %d starts again", r.victim)
 	if err := r.cluster.Start(ctx, r.victim); err != nil {
 		return err

@@ -97,6 +97,11 @@ func (o *options) run(ctx context.Context, s setting, product string, progress *
 
 	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Commit: published.Describe(), Began: time.Now()}
 	r := &run{setting: &s, result: result, binary: binary, records: o.records, progress: progress, offer: &o.offer, trained: map[string]int{}}
+	r.proxyBinary = binary
+	if product == valkey {
+		r.proxyBinary = *o.binaries[ringcache]
+	}
+
 	if err = r.execute(ctx); err != nil {
 		r.remark("**the run ended here**: %v", err)
 		err = fmt.Errorf("%s, %s: %w", product, r.period.Name, err)

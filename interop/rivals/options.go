@@ -70,6 +70,7 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 			return nil, err
 		}
 		s.RowSize = o.records.meanSize()
+		s.Workers = 0
 	}
 	s.Seed = cmp.Or(s.Seed, 1+rand.Uint64N(1_000_000))
 
@@ -82,7 +83,7 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 		}
 
 		drawn := s.drawn()
-		if err := errors.Join(within("rows", drawn.Rows, 1000, 200_000_000), drawn.checkEvents()); err != nil {
+		if err := errors.Join(within("rows", drawn.Rows, max(1000, drawn.lanes()), 200_000_000), drawn.checkEvents()); err != nil {
 			return nil, err
 		}
 		o.settings = append(o.settings, drawn)
@@ -133,6 +134,7 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Rows, "rows", 0, "number of rows, in place of -fits")
 	flags.IntVar(&s.Logins, "logins", 0, "number of logins, in place of -login-bytes")
 	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
+	flags.IntVar(&s.Workers, "workers", 16, "of an application behind the proxy, and of one with the SDK; 0 leaves both out, as -records does")
 	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
 	flags.BoolVar(&s.Rewarm, "rewarm", false, "repeat those reads before an event if the cluster is no longer full")
 	flags.IntVar(&s.Bulk, "bulk", 10, "size of a bulk load's keys, in % of the memory")
@@ -147,6 +149,7 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Replicas, "replicas", 1, "replicas of each slot")
 	flags.IntVar(&s.Millicores, "millicores", 0, "CPU limit of each machine, once it is filled")
 	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
+	flags.StringVar(&s.ProxyFlags, "proxy-flags", "", "further flags of the proxy, such as '--fail-fast=on'")
 	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-samples 10'")
 	flags.StringVar(&s.ValkeyPolicy, "valkey-policy", "allkeys-lfu", "Valkey's maxmemory-policy")
 	flags.BoolVar(&s.TLS, "tls", false, "use TLS; the run then ends after the start")
@@ -188,6 +191,7 @@ func (s setting) check() error {
 		within("logins", s.Logins, 0, 1_000_000),
 		within("login-bytes", s.LoginBytes, 0, 50),
 		within("locks", s.Locks, 1, 1_000_000),
+		within("workers", s.Workers, 0, 1000),
 		within("warm", s.Warm, 0, 1_000_000_000),
 		within("bulk", s.Bulk, 1, 200),
 		within("machines", s.Machines, 3, 100),

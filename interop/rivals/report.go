@@ -66,6 +66,7 @@ func (results comparison) print(w io.Writer) {
 	results.table(w, 1, lossColumns)
 	fmt.Fprintln(w, "\nIn brackets are the losses that `WAIT` had confirmed.")
 	results.classes(w)
+	results.pools(w)
 	results.table(w, 0, costColumns)
 	results.ratios(w)
 	results.overloads(w)

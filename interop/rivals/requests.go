@@ -73,9 +73,9 @@ func (r *requests) next() request {
 
 	switch {
 	case action < r.plainWrites:
-		return request{overwrite, r.row(), false}
+		return request{overwrite, r.ownRow(), false}
 	case r.plainWrites > 0:
-		return request{lookup, r.row(), false}
+		return request{lookup, r.ownRow(), false}
 	case which < loginShare:
 		return request{login, r.random.IntN(r.Logins), action < logoutShare}
 	case which < loginShare+lockShare:
@@ -87,10 +87,19 @@ func (r *requests) next() request {
 	case which >= 1-crawlerShares[r.Crawlers]:
 		return request{kind: crawl}
 	case action < writes*(1-updateShare):
-		return request{overwrite, r.row(), false}
+		return request{overwrite, r.ownRow(), false}
 	}
 
-	return request{row, r.row(), action < writes}
+	return request{row, r.ownRow(), action < writes}
+}
+
+// ownRow draws a row that no pool has.
+func (r *requests) ownRow() int {
+	for {
+		if number := r.row(); !r.belongsToPool(number) {
+			return number
+		}
+	}
 }
 
 // row draws a row by its popularity.

@@ -45,6 +45,7 @@ type period struct {
 	Keys        int             `json:"keys"`
 	Deaths      int             `json:"verdicts_of_death,omitempty"`
 	Overload    *overloaded     `json:"overload,omitempty"`
+	Pools       []pooled        `json:"pools,omitempty"`
 
 	cost
 	Servers []drill.Server `json:"servers,omitempty"` // at the end
@@ -52,7 +53,12 @@ type period struct {
 
 // requests leaves out those that failed, or a cluster would look cheaper the less it answers.
 func (p *period) requests() float64 {
-	return float64(max(1, p.Counts[served]+p.Counts[batchWrites]-p.Counts[failedRequests]))
+	answered := p.Counts[served] + p.Counts[batchWrites] - p.Counts[failedRequests]
+	for _, pool := range p.Pools {
+		answered += pool.Counts[served] - pool.Counts[failedRequests] - pool.Counts[turnedAway]
+	}
+
+	return float64(max(1, answered))
 }
 
 func (p *period) microsEach() float64 { return float64(p.CPU.Microseconds()) / p.requests() }

@@ -61,7 +61,7 @@ func TestWholeRuns(t *testing.T) {
 func starve(t *testing.T, binary string) {
 	t.Parallel()
 	dir := t.TempDir()
-	args := strings.Fields("-seed 1 -events overload -overload 5s -millicores 50 -rows 2000 -row-size 100 -logins 200 -locks 50 -warm 0 -rate 20 -peace 0 -watch 1s -timeout 30s")
+	args := strings.Fields("-seed 1 -workers 0 -events overload -overload 5s -millicores 50 -rows 2000 -row-size 100 -logins 200 -locks 50 -warm 0 -rate 20 -peace 0 -watch 1s -timeout 30s")
 	must(t, rivals(t.Context(), append(args, "-only", ringcache, "-ringcache", binary, "-dir", dir), t.Output(), t.Output()))
 
 	folders, _ := filepath.Glob(filepath.Join(dir, "*"))
@@ -103,6 +103,12 @@ func checkRun(t *testing.T, folder string) {
 	}
 	if kill.CPU <= 0 || kill.PeerBytes == 0 || kill.Resident == 0 {
 		t.Errorf("the kill cost %+v", kill.cost)
+	}
+
+	for i, name := range poolNames {
+		if got := kill.Pools[i].Counts; got[loads] >= got[reads] || got[wrongValues] > 0 {
+			t.Errorf("the workers of the %s found no rows, or wrong ones: %v", name, got)
+		}
 	}
 
 	if bulk := periods[4]; bulk.Counts[batchWrites] < 25_000 {

@@ -42,14 +42,16 @@ const (
 // run is the life of one cluster.
 type run struct {
 	*setting
-	result   *result
-	binary   string
-	records  recordSets
-	progress *log.Logger
-	offer    *float64 // commands a second in an overload; the first one of a comparison sets it
+	result      *result
+	binary      string
+	proxyBinary string
+	records     recordSets
+	progress    *log.Logger
+	offer       *float64 // commands a second in an overload; the first one of a comparison sets it
 
 	cluster *drill.Machines
 	app     *application
+	pools   []*pool
 	meter   *meter
 	period  *period        // the current one
 	victim  int            // the machine that its event hits
@@ -78,6 +80,11 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 	if err := r.measureIdle(ctx); err != nil {
+		return err
+	}
+
+	defer r.closePools()
+	if err := r.openPools(ctx); err != nil {
 		return err
 	}
 	if r.Millicores > 0 {
@@ -168,6 +175,7 @@ func (r *run) live(ctx context.Context, name string, watch time.Duration) error 
 	err := r.measure(func() error {
 		stop := r.send(ctx, newRequests(r.setting, len(r.result.Periods), event.plainWrites))
 		defer stop()
+		defer r.sendToPools(ctx)()
 
 		if event.script != nil && proc.Pause(ctx, leadIn) == nil {
 			began := time.Now()
@@ -266,6 +274,19 @@ func (r *run) send(ctx context.Context, requests *requests) (stop func()) {
 	return func() {
 		stopTicks()
 		running.Wait()
+	}
+}
+
+func (r *run) sendToPools(ctx context.Context) (stop func()) {
+	var stops []func() pooled
+	for _, p := range r.pools {
+		stops = append(stops, p.send(ctx, len(r.result.Periods)))
+	}
+
+	return func() {
+		for _, stop := range stops {
+			r.period.Pools = append(r.period.Pools, stop())
+		}
 	}
 }
 

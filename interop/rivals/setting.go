@@ -52,12 +52,14 @@ type setting struct {
 	Rewarm  bool   `json:"rewarm,omitempty"`
 	Bulk    int    `json:"bulk_percent"`
 	Records string `json:"records,omitempty"`
+	Workers int    `json:"workers,omitempty"`
 
 	Machines     int     `json:"machines"`
 	Memory       int     `json:"memory_mib"`
 	Replicas     int     `json:"replicas"`
 	Millicores   int     `json:"millicores"`
 	RingFlags    string  `json:"ring_flags"`
+	ProxyFlags   string  `json:"proxy_flags,omitempty"`
 	ValkeyFlags  string  `json:"valkey_flags"`
 	ValkeyPolicy string  `json:"valkey_policy"`
 	TLS          bool    `json:"tls,omitempty"`
@@ -99,7 +101,7 @@ func (s setting) drawn() setting {
 	s.Rate = cmp.Or(s.Rate, 2000+100*random.IntN(61))
 	s.Writes = cmp.Or(s.Writes, 5+random.IntN(46))
 	s.Fits = cmp.Or(s.Fits, between(30, 250, 1))
-	s.Events = cmp.Or(s.Events, drawOrder(random))
+	s.Events = cmp.Or(s.Events, drawOrder(random, s.Seed))
 
 	if s.Varied {
 		s.Names = cmp.Or(s.Names, oneOf(workload.NameKinds))
@@ -118,7 +120,7 @@ func (s setting) drawn() setting {
 	return s
 }
 
-func drawOrder(random *rand.Rand) string {
+func drawOrder(random *rand.Rand, seed uint64) string {
 	order := slices.Clone(usualEvents)
 	random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 
@@ -127,6 +129,9 @@ func drawOrder(random *rand.Rand) string {
 	drain := slices.Index(order, "drain")
 	order[min(join, drain)] = "join"
 	order[max(join, drain)] = "drain"
+
+	// This takes no draw, so that a seed still means the application of the published results.
+	order = slices.Insert(order, int(seed%uint64(len(order))), "respawn")
 
 	return strings.Join(order, ",")
 }
@@ -165,6 +170,12 @@ func (s setting) String() string {
 	item("Events: %s", strings.ReplaceAll(s.Events, ",", ", "))
 	item("Times: peace %v, watch %v, away %v, freeze %v", s.Peace, s.Watch, s.Away, s.Freeze)
 
+	if s.Workers > 0 {
+		item("Beside it: %d requests a second for %d workers behind the proxy, and the same with the SDK", poolRate, s.Workers)
+	}
+	if s.ProxyFlags != "" {
+		item("The proxy has `%s`", s.ProxyFlags)
+	}
 	if s.Millicores > 0 {
 		item("CPU limit: %d millicores a machine", s.Millicores)
 	}

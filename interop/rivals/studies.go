@@ -15,7 +15,7 @@ type study struct {
 
 // args are the flags of one run. All have the same names and number of logins, and no crawlers, because the manual shows medians.
 func (s study) args(who contender, seed int) []string {
-	return append(strings.Fields(s.flags+" "+who.flags), "-varied=false", "-seed", strconv.Itoa(seed))
+	return append(strings.Fields(s.flags+" "+who.flags), "-varied=false", "-workers=0", "-seed", strconv.Itoa(seed))
 }
 
 // contender is one column of a study.

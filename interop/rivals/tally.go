@@ -27,6 +27,11 @@ const (
 	stalePages     counter = "stale_pages"
 	wrongValues    counter = "wrong_values" // torn, or written by nobody
 	batchWrites    counter = "batch_writes" // of the fill or a bulk load, and the commands of a flood
+
+	// Only pools count these.
+	turnedAway  counter = "turned_away"
+	failedReads counter = "failed_reads"
+	undeleted   counter = "old_reads_after_a_failed_delete"
 )
 
 // confirmed counts those losses whose write WAIT had confirmed.
