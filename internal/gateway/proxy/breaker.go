@@ -41,10 +41,11 @@ type breakers struct {
 
 // suspect is a node that is being probed.
 type suspect struct {
-	open  atomic.Bool
-	ctx   context.Context // ends when the node is cleared
-	clear context.CancelFunc
-	err   error
+	open    atomic.Bool
+	overdue atomic.Bool     // a command has timed out
+	ctx     context.Context // ends when the node is cleared
+	clear   context.CancelFunc
+	err     error
 }
 
 func (b *breakers) find(addr string) *suspect {
@@ -65,6 +66,14 @@ func (b *breakers) Check(addr string) error {
 	return nil
 }
 
+// CheckOverdue does so from the first timeout on.
+func (b *breakers) CheckOverdue(addr string) error {
+	if s := b.find(addr); s != nil && (s.open.Load() || s.overdue.Load()) && s.ctx.Err() == nil {
+		return s.err
+	}
+	return nil
+}
+
 // Heard clears a node.
 func (b *breakers) Heard(addr string) {
 	if s := b.find(addr); s != nil {
@@ -73,7 +82,12 @@ func (b *breakers) Heard(addr string) {
 }
 
 // Overdue is Silent for as long as a command waits.
-func (b *breakers) Overdue(addr string) { b.Silent(addr, b.u.p.o.Timeout) }
+func (b *breakers) Overdue(addr string) {
+	b.Silent(addr, b.u.p.o.Timeout)
+	if s := b.find(addr); s != nil {
+		s.overdue.Store(true)
+	}
+}
 
 // Silent starts to probe a node, unless that is under way.
 func (b *breakers) Silent(addr string, silence time.Duration) {

@@ -60,6 +60,32 @@ func TestReplicaAnswersForASilentOwnerUntilItIsTooOld(t *testing.T) {
 	})
 }
 
+func TestReadsWithoutAReplicaOccupiedAllWorkers(t *testing.T) {
+	withReplicaReads(t, 2, func(f *freezer) {
+		f.sim.Net.Pause("a", true)
+		f.wantAfter(time.Second, "DEL {$a}0", failedReply)
+		f.want("GET $a", "A") // the other loop notices the silence
+		for range 2 {
+			f.wantAfter(0, "GET {$a}absent; GET {$a}0; GET $a", hungReply+"; "+hungReply+"; A")
+		}
+
+		// Writes still wait through a pause of three seconds.
+		time.AfterFunc(untilReplica, func() { f.sim.Net.Pause("a", false) })
+		f.wantAfter(untilReplica, "SET $a X", "OK")
+		f.wantAfter(0, "GET {$a}absent", "nil")
+	})
+}
+
+func TestReadsWithoutAReplicaWaitWithoutFailFast(t *testing.T) {
+	withReplicas(t, 1, Options{ReplicaReads: true, WaitForHungNodes: true}, func(f *freezer) {
+		<-time.After(untilCopied)
+		f.sim.Net.Pause("a", true)
+		for range 2 {
+			f.wantAfter(time.Second, "GET {$a}absent", failedReply)
+		}
+	})
+}
+
 func TestReplicaDoesNotAnswerWithoutTheSetting(t *testing.T) {
 	withReplicas(t, 1, Options{}, func(f *freezer) {
 		<-time.After(untilCopied)

@@ -15,6 +15,8 @@ type Breaker interface {
 	Calm() bool
 	// Check returns an *Error if new calls for a node should fail at once.
 	Check(addr string) error
+	// CheckOverdue also returns one if a call has run into its deadline, and the node has not answered since.
+	CheckOverdue(addr string) error
 }
 
 // noBreaker lets every call wait until its deadline.
@@ -25,6 +27,7 @@ func (noBreaker) Silent(string, time.Duration) {}
 func (noBreaker) Heard(string)                 {}
 func (noBreaker) Calm() bool                   { return true }
 func (noBreaker) Check(string) error           { return nil }
+func (noBreaker) CheckOverdue(string) error    { return nil }
 
 // addSilence counts time in which replies were due. It tells the Breaker once, so that the node can be
 // checked while calls with distant deadlines still wait.
@@ -46,13 +49,20 @@ func (p *Pipeline) failFast(c *Call) bool {
 	if w == nil {
 		return false
 	}
-	err := p.o.Breaker.Check(w.addr)
-	if err == nil {
+	if p.o.Breaker.CheckOverdue(w.addr) == nil {
 		return false
 	}
 
 	if holder, _ := p.replicaFor(c); holder != nil {
 		p.beginDetours()
+		return false
+	}
+
+	err := p.o.Breaker.Check(w.addr)
+	if c.retry != nil && c.retry.detoured { // see detour.go
+		err = p.o.Breaker.CheckOverdue(w.addr)
+	}
+	if err == nil {
 		return false
 	}
 

@@ -9,7 +9,8 @@ import (
 
 // A Pipeline reads from replicas by the rule of copies.go: when the owner has been silent for silentAfter, or
 // cannot be reached. That is only a detour. A read that the replica refuses goes back to wait for the owner,
-// so a short pause fails nothing that would have succeeded.
+// so a pause within the timeout fails nothing. Once a call has timed out, such reads fail at once: a full node has
+// replicas of its hot keys only, and the reads of the others would soon occupy every worker of the application.
 
 // MaxReplicaAge is how far a replica may be behind. It outlasts a takeover with the default settings.
 const MaxReplicaAge = 15 * time.Second
@@ -79,6 +80,7 @@ func (p *Pipeline) replicaFor(c *Call) (holder *wire, age time.Duration) {
 	age = p.o.Replicas.MaxAge(c, heard, now)
 	if age < time.Millisecond {
 		c.MayLag = false // which spares it this look at every tick
+		c.setback().detoured = true
 		return nil, 0
 	}
 

@@ -53,7 +53,7 @@ type retryState struct {
 	refusals  int
 	alone     bool // the server may put it off again and yet execute those behind it
 	repeated  bool // after a broken connection
-	detoured  bool // a replica has refused it
+	detoured  bool // a replica has refused it, or may not answer it
 	cause     *Error
 }
 
