@@ -32,6 +32,8 @@ type health struct {
 	sampled atomic.Pointer[engine.Stats] // for the latest row of history, until checkLoop takes it
 	pings   pings
 
+	steadiness steadiness
+
 	overloaded atomic.Bool // its clients wait for the CPU: see strainReporter
 }
 
@@ -39,6 +41,9 @@ type health struct {
 func (h *health) Register(r *service.Registry) {
 	r.MemberCommand(func(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) { h.ping(len(args) > 1, w) }, command.RCPing)
 	r.Hook(service.Hooks{RunWithServer: h.checkLoop})
+	if h.n.o.SteadyAfter > 0 {
+		r.Hook(service.Hooks{Run: func() { h.steadiness.run(h.n) }})
+	}
 }
 
 // checkLoop runs the self-check until the node closes.
@@ -75,6 +80,8 @@ func (n *Node) gateLoop() {
 
 // recheck asks the members for this node's slots, and waits until all agree or one objects.
 func (n *Node) recheck(stood, isolated time.Duration) {
+	n.health.steadiness.stood.Add(int64(stood))
+
 	switch {
 	case n.front == nil:
 	case stood > 0:

@@ -172,7 +172,7 @@ func (p *inPlace) runningState() Running {
 		if limit := p.n.eng.MaxValue(); limit != p.n.o.MaxValue {
 			changed["max-value"] = strconv.Itoa(limit)
 		}
-		if weight := p.n.self.get().Weight; weight != p.n.o.Weight {
+		if weight := p.n.weight.Wanted(); weight != p.n.o.Weight {
 			changed["weight"] = strconv.FormatFloat(weight, 'g', -1, 64)
 		}
 	}

@@ -154,6 +154,7 @@ func (o *Options) complete() {
 	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
 	m.ProbeInterval, m.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
 	m.SuspicionMult, m.HoldDown = o.SuspicionMult, o.HoldDown
+	m.TakeoverAfter = o.TakeoverAfter
 	m.TCPOnly, m.Source = o.GossipTCP, net.ParseIP(o.SourceAddr)
 }
 

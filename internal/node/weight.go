@@ -30,6 +30,7 @@ func (n *Node) SetWeight(w float64) error {
 	}
 	n.weight.order.Lock()
 	defer n.weight.order.Unlock()
+	n.health.steadiness.outUntil.Store(nil) // the operator knows better
 	n.weight.Keep(w)
 	n.steps.SetWeight(w, func() { n.weight.Keep(n.self.get().Weight) })
 	return nil

@@ -44,13 +44,14 @@ const (
 // It is not safe for concurrent use.
 //
 // This file has the way from a failed dial to declareDead, by one of three rules:
-// checkRefusals, checkHoldDown and checkSilence.
+// checkRefusals, checkHoldDown and checkSilence. A fourth is in majority.go.
 type detector struct {
 	spared func(topology.NodeID) bool // see Options.Spared
 
 	self     topology.Member
 	hold     time.Duration
-	seeds    bool // there is a Discovery
+	takeover time.Duration // see Options.TakeoverAfter
+	seeds    bool          // there is a Discovery
 	leaving  bool
 	degraded bool // this node, as it says itself
 	rng      *rand.Rand
@@ -112,6 +113,7 @@ type peer struct {
 	hintAt, rejoinAt              time.Time
 	rtt, dialRTT                  time.Duration // smoothed; of gossip probes and own dials
 
+	lastGossip time.Time     // when it last answered a gossip probe
 	lastPrompt time.Time     // start of the last dial that was answered or refused in time
 	slowness   time.Duration // of its last answer, if that was late
 	starved    time.Duration // the part of its present silence in which this node did not run
@@ -175,6 +177,7 @@ func (p *detector) step(now time.Time, ev event) []action {
 		}
 	case evAck:
 		if q := p.peers[ev.name]; q != nil {
+			q.lastGossip = now
 			p.measured(&q.rtt, ev.rtt)
 		}
 	}
@@ -201,6 +204,7 @@ func (p *detector) tick(now time.Time) {
 			unlisted, q.deadAt = true, time.Time{}
 		case p.isMember(q):
 			p.checkSilence(now, q)
+			p.checkMajority(now, q)
 			p.checkRecovered(now, q)
 		}
 		p.dialIfDue(now, q)
@@ -319,6 +323,9 @@ func (p *detector) dialFailed(now time.Time, q *peer, ev event) {
 	if ev.result == dialSilent {
 		if ev.congested {
 			q.slowness = silenceLimit
+		}
+		if p.votes() {
+			p.actOn(q, actPing, "")
 		}
 		q.nextDial = now.Add(silentGap)
 		p.checkHoldDown(now, q)

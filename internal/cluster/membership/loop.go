@@ -80,6 +80,7 @@ const (
 	actRefused // too many peers
 	actDegraded
 	actRecovered
+	actPing // probe member by gossip, answer with evAck
 )
 
 type action struct {
@@ -231,6 +232,8 @@ func (m *Membership) do(actions []action) {
 			m.wg.Go(func() { m.dial(a.name, a.member, a.dead) })
 		case actHint:
 			m.background(m.hints, func() { m.hint(a.name, a.targets) })
+		case actPing:
+			m.wg.Go(func() { m.ping(a.name, a.member.Gossip) }) // ends before the next dial does
 		case actRejoin:
 			m.background(m.rejoins, func() { m.rejoin(a.member.Gossip) })
 		case actSeeds:

@@ -55,6 +55,8 @@ type Options struct {
 	ProbeTimeout  time.Duration // of one gossip probe; default 500ms
 	SuspicionMult int           // default 4
 	HoldDown      time.Duration // how long a death is held; default 3s
+	// TakeoverAfter is the silence that proves a death if most members report it; 0 or less: none does.
+	TakeoverAfter time.Duration
 
 	Discovery Discovery // nil: no seeds
 	Prober    Prober    // required

@@ -126,6 +126,7 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 	now := o.Now()
 	m.detector = newDetector(m.self, o.HoldDown, o.Discovery != nil, o.Seed, now)
 	m.detector.spared = o.Spared
+	m.detector.takeover = o.TakeoverAfter
 	s := m.detector.snapshot(now)
 	m.snapshot.Store(&s)
 	m.flags.Store(&map[topology.NodeID]*atomic.Bool{})

@@ -32,7 +32,7 @@ func (p *detector) dialIfDue(now time.Time, q *peer) {
 	}
 	if p.isMember(q) {
 		if q.followed() && q.nextDial.IsZero() {
-			q.nextDial = now.Add(time.Duration(p.rng.Float64() * float64(watchEvery)))
+			q.nextDial = now.Add(time.Duration(p.rng.Float64() * float64(p.watchGap())))
 		}
 		if end := p.holdEnd(q); q.gone && !now.Before(end) && q.lastStart.Before(end) {
 			q.nextDial, q.forced = now, true
@@ -46,7 +46,7 @@ func (p *detector) dialIfDue(now time.Time, q *peer) {
 			q.nextDial = time.Time{}
 			return
 		}
-		if !q.needsDials() && now.Sub(q.lastGood) < watchEvery*3/4 {
+		if !q.needsDials() && now.Sub(q.lastGood) < p.watchGap()*3/4 {
 			q.nextDial = p.nextWatch(now, q)
 			return
 		}
@@ -56,10 +56,23 @@ func (p *detector) dialIfDue(now time.Time, q *peer) {
 	p.act(action{kind: actDial, name: q.name, member: q.member, dead: q.dead && !q.gone && p.current[q.member.ID] == q})
 }
 
+// watchGap is how long a silence may go unnoticed. That adds to TakeoverAfter, and protects nobody.
+func (p *detector) watchGap() time.Duration {
+	if p.votes() {
+		return watchEvery * 2 / 5
+	}
+
+	return watchEvery
+}
+
 // nextWatch is when a healthy peer is dialled again: after watchEvery, give or take a quarter. With
 // Options.OnTheSecond one watcher of each peer steers for the full second. The others stay at
 // random times, so that a death is noticed no later.
 func (p *detector) nextWatch(now time.Time, q *peer) time.Time {
+	if p.votes() {
+		return q.lastGood.Add(p.watchGap())
+	}
+
 	wait := p.jitter(watchEvery, 0.25)
 	if p.onTheSecond && len(p.watches) > 0 && p.watches[0] == q {
 		wait = max(now.Add(watchEvery*5/4).Truncate(time.Second).Sub(now), watchEvery*3/4)
@@ -91,9 +104,15 @@ func (p *detector) sendHints(now time.Time, q *peer) {
 	if p.leaving || now.Sub(q.hintAt) < hintEvery {
 		return
 	}
+
+	most := maxHintTargets
+	if p.seemsGone(q) {
+		most = maxVoters
+	}
+
 	var targets []topology.Member
 	healthy := p.where(func(o *peer) bool { return o != q && p.isMember(o) && o.fails == 0 })
-	for _, o := range p.sample(healthy, maxHintTargets) {
+	for _, o := range p.sample(healthy, most) {
 		targets = append(targets, o.member)
 	}
 	if len(targets) > 0 {

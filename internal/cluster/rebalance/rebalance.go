@@ -187,6 +187,20 @@ func (s *Stepper) SetWeight(to float64, failed func()) {
 	})
 }
 
+// SetWeightAtOnce is SetWeight in one step, and without waiting for the turn of this node.
+func (s *Stepper) SetWeightAtOnce(to float64) {
+	s.start(Weight, func(context.Context) {
+		err := s.o.Announce(func(m *topology.Member) {
+			m.Weight = to
+			m.OldWeight = 0
+			m.Progress = 0
+		})
+		if err != nil {
+			s.o.Logger.Error("cannot announce the weight", "weight", to, "error", err)
+		}
+	})
+}
+
 // run takes the steps of a change. If one cannot be announced, it is undone and its error returned.
 func (s *Stepper) run(ctx context.Context, step func(*topology.Member) (last bool)) error {
 	stalls := stallWatch{limit: s.o.JoinTime}

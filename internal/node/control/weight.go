@@ -33,6 +33,7 @@ type Weight struct {
 	path       string // "" without a data directory
 	configured float64
 	log        *slog.Logger
+	wanted     atomic.Value // float64
 	from       atomic.Value // controlapi.WeightConfigured, WeightSet or WeightKept
 }
 
@@ -41,6 +42,7 @@ type Weight struct {
 func OpenWeight(dataDir string, configured float64, log *slog.Logger) (*Weight, float64) {
 	w := &Weight{path: fileIn(dataDir, weightFile), configured: ring.RoundWeight(configured), log: log}
 	w.from.Store(controlapi.WeightConfigured)
+	w.wanted.Store(w.configured)
 	var saved savedWeight
 	text, err := textfile.Read(w.path)
 	if err == nil {
@@ -58,6 +60,7 @@ func OpenWeight(dataDir string, configured float64, log *slog.Logger) (*Weight, 
 	default:
 		log.Info(fmt.Sprintf("using the weight %g that was set at run time; the configuration says %g", weight, w.configured), "file", w.path)
 		w.from.Store(controlapi.WeightKept)
+		w.wanted.Store(weight)
 		return w, weight
 	}
 	return w, w.configured
@@ -79,10 +82,14 @@ func (w *Weight) Keep(weight float64) {
 		}
 	}
 	w.from.Store(from)
+	w.wanted.Store(weight)
 	if err != nil {
 		w.log.Warn("cannot save the weight; it may change at a restart", "weight", weight, "file", w.path, "error", err)
 	}
 }
+
+// Wanted returns the weight that was configured or set last, which the node may not have at the moment.
+func (w *Weight) Wanted() float64 { return w.wanted.Load().(float64) }
 
 func (w *Weight) origin() string { return w.from.Load().(string) }
 

@@ -24,6 +24,8 @@ var production = []struct {
 	{key: "after-crash", value: AfterCrashKeep, clusterOnly: true},
 	{key: "key-classes", value: SessionClass},
 	{key: "spared-collections", value: "10"},
+	{key: "takeover-after", value: "5s", clusterOnly: true},
+	{key: "steady-after", value: "1m", clusterOnly: true},
 	{key: "replica-reads", value: "on"},
 }
 

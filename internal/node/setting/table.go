@@ -104,6 +104,7 @@ type Values struct {
 	ProbeInterval, ProbeTimeout time.Duration
 	SuspicionMult               int
 	HoldDown                    time.Duration
+	TakeoverAfter, SteadyAfter  time.Duration
 
 	Diagnostics diagnostics.Options
 	Version     string
@@ -403,6 +404,10 @@ func detectionKeys(v *Values) []Key {
 			Usage: "a silent node stays suspect for this many probe intervals, times log10 of the cluster size"},
 		{Name: "hold-down", Default: "3s", Example: "5s", Kind: duration(&v.HoldDown, 2*time.Second, time.Minute),
 			Usage: "how long a silent node keeps its slots, so that a short pause moves nothing; does not apply if its port refuses connections"},
+		{Name: "takeover-after", Default: "0", Example: "5s", Kind: durationOrNone(&v.TakeoverAfter, time.Minute), serverDefault: true,
+			Usage: "replace a node or a zone that has been silent this long, and at least for hold-down, if most members agree; 0 waits about 10s for a node and 40s for a zone"},
+		{Name: "steady-after", Default: "0", Example: "1m", Kind: durationOrNone(&v.SteadyAfter, time.Hour), serverDefault: true,
+			Usage: "a node that was replaced for silence twice within ten times this long takes weight 0 until it has run this long without a break; 0 takes the slots back at once"},
 	}
 }
 

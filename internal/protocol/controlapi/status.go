@@ -50,6 +50,10 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 		} else if f.PinsDigest != pins {
 			problem("%s knows other pins", e.Addr)
 		}
+		if f.UnsteadyMS > 0 {
+			problem("%s has weight 0 because it fell silent and was replaced twice; it takes its slots back if it runs steadily for another %d s (steady-after)",
+				e.Addr, f.UnsteadyMS/1000)
+		}
 		addFigures(s, f)
 		for _, addr := range f.Unreached {
 			if slices.ContainsFunc(nodes, func(o Node) bool { return o.Addr == addr && o.Answers }) {

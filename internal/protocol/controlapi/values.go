@@ -169,6 +169,7 @@ type Figures struct {
 	WeightOrigin     string  `json:"weight_origin"`     // WeightConfigured, WeightSet or WeightKept
 	WeightConfigured float64 `json:"weight_configured"` // what its configuration says
 	WeightKeeps      bool    `json:"weight_keeps"`      // one that is set goes on after a restart
+	UnsteadyMS       int64   `json:"unsteady_ms"`       // how much longer steady-after keeps its weight at 0
 
 	DrainLimitMS  int64    `json:"drain_limit_ms"` // longest time of its drain; 0 from older versions
 	KeepsEntries  bool     `json:"keeps_entries"`  // over a restart

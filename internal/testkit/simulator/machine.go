@@ -69,6 +69,11 @@ func (w *world) setUp(a Act) bool {
 	w.keep = mode == "keep"
 	w.classes = a.Options["classes"] == "yes"
 
+	w.takeover = a.Options["takeover"]
+	if w.takeover != "" && w.takeover != "quick" && w.takeover != "mixed" {
+		w.tb.Fatalf("%s: takeover is %q; allowed: quick, mixed", a, w.takeover)
+	}
+
 	w.compress = a.Options["compress"]
 	if w.compress != "" && w.compress != "full" && w.compress != "always" {
 		w.tb.Fatalf("%s: compress is %q; allowed: full, always", a, w.compress)

@@ -11,16 +11,8 @@ const swampedFor = 25 * time.Second
 // swamp lets all that the others send to a node's data port wait, as it would behind that node's
 // clients. Slow is not dead, so they must keep it. It needs a calm site, where nothing else removes a member.
 func (w *world) swamp(a Act) bool {
-	victim := w.entry(a.Words[:1])
-	if victim == nil {
-		return false
-	}
-
-	w.mu.Lock()
-	calm := w.calm(victim.machine.site) && len(w.faults.cuts) == 0
-	others := slices.DeleteFunc(victim.machine.site.running(), func(p *process) bool { return p == victim })
-	w.mu.Unlock()
-	if !calm || len(others) == 0 {
+	victim, others := w.amongCalm(a)
+	if len(others) == 0 {
 		return false
 	}
 
@@ -69,6 +61,8 @@ func (d *author) addSlowness(seed uint64) {
 		d.say("wait %v", calmAfter+time.Second)
 		d.say("outrun a")
 		d.say("wait %v", 2*calmAfter)
+	case seed%20 == 18:
+		d.addSickness()
 	case seed%20 == 11:
 		d.say("late a %dms", pick(d, []int{60, 400, 1300}))
 		d.say("weigh a 2")

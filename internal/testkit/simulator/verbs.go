@@ -9,7 +9,7 @@ type verb struct {
 
 // verbs is every act that a script may have. DESIGN.md says what each does.
 var verbs = map[string]verb{
-	"cluster": {"[replicas=N] [after-crash=fade|keep] [warm-rate=N] [compress=full|always] [classes=yes]", 0, (*world).setUp},
+	"cluster": {"[replicas=N] [after-crash=fade|keep] [warm-rate=N] [compress=full|always] [classes=yes] [takeover=quick|mixed]", 0, (*world).setUp},
 	"machine": {"NODE... [dir=yes|no] [memory=SIZE] [weight=N] [zone=NAME] [seeds=all|none|late|trial] [address=new] [clock=DURATION] [step=yes]", 1, (*world).configure},
 
 	"start":    {"NODE... [together=yes]", 1, (*world).start},
@@ -34,18 +34,20 @@ var verbs = map[string]verb{
 	"clone":    {"NODE NODE", 2, (*world).clone},
 	"filldisk": {"NODE", 1, (*world).fillDisk},
 
-	"cut":    {"NODE... from NODE...|all [way=one]", 3, (*world).cut},
-	"loss":   {"PERCENT", 1, (*world).lose},
-	"freeze": {"NODE... DURATION", 2, (*world).freeze},
-	"lag":    {"NODE... DURATION", 2, (*world).lag},
-	"late":   {"NODE... DURATION", 2, (*world).late},
-	"slow":   {"NODE DURATION", 2, (*world).slow},
-	"swamp":  {"NODE DURATION", 2, (*world).swamp},
-	"strand": {"NODE [by=cut|freeze]", 1, (*world).strand},
-	"outrun": {"NODE [by=lag|restart]", 1, (*world).outrun},
-	"heal":   {"", 0, func(w *world, _ Act) bool { return w.heal() }},
-	"outage": {"DURATION", 1, (*world).outage},
-	"wait":   {"DURATION|settled|stopped", 1, (*world).wait},
+	"cut":     {"NODE... from NODE...|all [way=one]", 3, (*world).cut},
+	"loss":    {"PERCENT", 1, (*world).lose},
+	"freeze":  {"NODE... DURATION", 2, (*world).freeze},
+	"lag":     {"NODE... DURATION", 2, (*world).lag},
+	"late":    {"NODE... DURATION", 2, (*world).late},
+	"slow":    {"NODE DURATION", 2, (*world).slow},
+	"swamp":   {"NODE DURATION", 2, (*world).swamp},
+	"blip":    {"NODE [by=cut|freeze]", 1, (*world).blip},
+	"relapse": {"NODE [by=cut|freeze]", 1, (*world).relapse},
+	"strand":  {"NODE [by=cut|freeze]", 1, (*world).strand},
+	"outrun":  {"NODE [by=lag|restart]", 1, (*world).outrun},
+	"heal":    {"", 0, func(w *world, _ Act) bool { return w.heal() }},
+	"outage":  {"DURATION", 1, (*world).outage},
+	"wait":    {"DURATION|settled|stopped", 1, (*world).wait},
 
 	"write":  {"NODE|SITE [keys=PERCENT]", 1, (*world).write},
 	"delete": {"NODE|SITE [keys=PERCENT]", 1, (*world).remove},
