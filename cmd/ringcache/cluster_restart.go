@@ -38,6 +38,8 @@ func newClusterRestart() *cobra.Command {
 		Long: `Restart all members in place, or the named ones. Each saves its entries and executes the
 file that is now at the path it was started from, which reads the configuration anew. Its
 ports stay open and no slot moves. Its clients connect again, and wait until it is back.
+With restart-handover, which the production profile sets, the other members serve its
+slots meanwhile. The next node follows when all replicas are complete.
 
 Nothing is restarted unless the binary and configuration of each node pass a check. The
 command stops at the first node that does not return. Nodes need Linux and a data-dir or
@@ -47,7 +49,7 @@ warm-dir, and this command must reach each at its own address.`,
 	r := &rollingRestart{cmd: cmd}
 	cmd.Flags().BoolVar(&r.checkOnly, "check", false, "only check whether the nodes could restart")
 	cmd.Flags().BoolVar(&r.force, "force", false, "restart although changes made at run time are lost, or limits of memory change")
-	cmd.Flags().DurationVar(&r.timeout, "timeout", time.Minute, "how long a node may take to return; unless given, longer for large nodes")
+	cmd.Flags().DurationVar(&r.timeout, "timeout", time.Minute, "how long a node may take to return, not counting a handover; unless given, longer for large nodes")
 	cmd.Flags().DurationVar(&r.settle, "settle", 30*time.Minute, "how long to wait between nodes for moves and replicas")
 
 	return operator(cmd, func(c *controlclient.Client, names []string) error {
@@ -108,6 +110,9 @@ func (r *rollingRestart) check() error {
 		}
 
 		fmt.Fprintf(r.cmd.OutOrStdout(), "%s runs %s; %s is %s\n", addr, check.Version, check.Binary, check.Next)
+		if check.HandoverMS > 0 {
+			fmt.Fprintf(r.cmd.OutOrStdout(), "%s hands its slots over first\n", addr)
+		}
 		if check.Warning != "" {
 			fmt.Fprintf(r.cmd.ErrOrStderr(), "warning: %s: %s\n", addr, check.Warning)
 		}

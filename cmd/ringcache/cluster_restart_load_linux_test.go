@@ -3,12 +3,15 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -161,4 +164,50 @@ func restartUnderLoad(t *testing.T, options respclient.Options, flags []string, 
 			t.Errorf("%s has restarted %d times", n.addr, n.restarts())
 		}
 	}
+}
+
+// The next binary starts only when the other node has answered for all keys.
+func TestRestartWithAHandoverKeepsTheSlotsServed(t *testing.T) {
+	const keys = 200
+	base := freePorts(t, 2)
+	stays := newInstalled(t, base, "profile: production").start()
+	if text := stays.restart(exitOK, "--check"); strings.Contains(text, "hands its slots") {
+		t.Errorf("a lone node: %s", text)
+	}
+
+	leaves := newInstalled(t, base+1, "profile: production", "join-steps: 1", "seeds: "+stays.addr).start()
+	clusterCmd(t, stays.addr, "wait", "--replicated", "--nodes", "2")
+	c := &pinnedClient{addr: leaves.addr}
+	c.fill(keys)
+	c.close()
+
+	paused := filepath.Join(leaves.dir, "paused")
+	leaves.passesCheckThen(fmt.Sprintf("touch %s; while [ -e %[1]s ]; do sleep 0.05; done", paused))
+	var output written
+	restart := command(t, nil, "cluster", "restart", "--addr", stays.addr, leaves.addr)
+	restart.Stdout = &output
+	restart.Stderr = &output
+	leaves.must(restart.Start())
+	leaves.must(proc.Poll(t.Context(), time.Minute, func(context.Context) error {
+		_, err := os.Stat(paused)
+		return err
+	}))
+
+	verifyAt := func(n *installed) {
+		c.addr = n.addr
+		defer c.close()
+		for _, key := range c.keys {
+			n.must(c.verify(key))
+		}
+	}
+	verifyAt(stays)
+	contains(t, call(t, stays.addr, "SET "+c.keys[0]+" meanwhile"), "OK")
+	c.values[c.keys[0]] = "meanwhile"
+
+	leaves.must(os.Remove(paused))
+	if err := restart.Wait(); err != nil {
+		t.Fatalf("%v: %s", err, output.String())
+	}
+	contains(t, output.String(), "hands its slots over first", "1 of 2 members")
+	verifyAt(leaves)
 }

@@ -16,9 +16,10 @@ import (
 
 // waitGoal is what `cluster wait` waits for.
 type waitGoal struct {
-	healthy  bool
-	nodes    int
-	patience controlapi.Patience
+	healthy    bool
+	replicated bool
+	nodes      int
+	patience   controlapi.Patience
 }
 
 // missing says what a status lacks after some time of waiting; "" if nothing.
@@ -26,7 +27,7 @@ func (g *waitGoal) missing(s *controlapi.Status, waited time.Duration) string {
 	switch {
 	case s.Owners < g.nodes:
 		return fmt.Sprintf("%d of %d nodes own slots", s.Owners, g.nodes)
-	case s.State != controlapi.StateOK && (g.healthy || g.nodes == 0):
+	case s.State != controlapi.StateOK && (g.healthy || g.replicated || g.nodes == 0):
 		return s.State + ": " + strings.Join(s.Problems, "; ")
 	}
 	return g.patience.Awaits(s.Absent, waited)
@@ -38,6 +39,7 @@ func newClusterWait() *cobra.Command {
 		Example: "  ringcache cluster wait --healthy --nodes 3 --timeout 1m && deploy",
 		Long: `Wait until the cluster is healthy or has enough nodes. --healthy, the default, waits for
 the state ok: all members answer and agree, every slot is served, and nothing is moving.
+--replicated also waits until the replicas are complete: use it between two restarts.
 
 Without --nodes it also waits for a member that has stopped and may be restarting: while
 a node runs at its address, and otherwise for 30 s after it went or half the timeout. It
@@ -49,6 +51,7 @@ On a timeout the exit code is 1 and the reason is printed to standard error.`,
 	var goal waitGoal
 	timeout := time.Minute
 	cmd.Flags().BoolVar(&goal.healthy, "healthy", false, "wait until the state is ok")
+	cmd.Flags().BoolVar(&goal.replicated, "replicated", false, "wait until the state is ok and all replicas are complete")
 	cmd.Flags().IntVar(&goal.nodes, "nodes", 0, "wait until at least this many members own slots")
 	cmd.Flags().DurationVar(&goal.patience.Absence, "absence", controlapi.ReturnWithin, "wait for a stopped member until it has been gone this long; 0: not at all")
 	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "give up after this time")
@@ -83,7 +86,19 @@ func awaitGoal(cmd *cobra.Command, c *controlclient.Client, goal *waitGoal, time
 	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
 	line, began := newProgress(cmd.ErrOrStderr(), "", ""), time.Now()
-	s, err := c.Wait(ctx, watchPeriod, func(s *controlapi.Status) string { return goal.missing(s, time.Since(began)) }, line.waiting)
+	missing := func(s *controlapi.Status) string {
+		if why := goal.missing(s, time.Since(began)); why != "" || !goal.replicated {
+			return why
+		}
+
+		nodes, err := c.Nodes(ctx)
+		if err != nil {
+			return "the replicas are not known: " + err.Error()
+		}
+
+		return controlapi.Unreplicated(controlclient.Living(nodes))
+	}
+	s, err := c.Wait(ctx, watchPeriod, missing, line.waiting)
 	line.clear()
 	switch {
 	case err == nil:

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bufio"
 	"fmt"
+	"net"
 	"strings"
 	"syscall"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 func TestWaitReturnedBeforeTheRestartedNodeHadJoined(t *testing.T) {
@@ -35,6 +38,50 @@ func TestWaitReturnedBeforeTheRestartedNodeHadJoined(t *testing.T) {
 	clusterCmd(t, addrs[0], "drain", addrs[1])
 	if stdout, stderr := wait(exitOK, "--absence 1h"); !strings.HasPrefix(stdout, "ok  1 node  ") || stderr != "" {
 		t.Errorf("after a removal: %q, %q", stdout, stderr)
+	}
+}
+
+// refillingMember plays a healthy cluster whose replicas are complete from the third look on.
+func refillingMember(ln net.Listener) (looks int) {
+	conn, err := ln.Accept()
+	if err != nil {
+		return 0
+	}
+	defer conn.Close()
+
+	for lines := bufio.NewScanner(conn); lines.Scan(); {
+		w := resp.Writer{Proto: 3}
+		switch lines.Text() {
+		case "HELLO":
+			controlapi.Write(&w, struct{}{})
+		case "STATUS":
+			controlapi.Write(&w, controlapi.Status{State: controlapi.StateOK})
+		case "NODES":
+			looks++
+			self := controlapi.Node{Addr: ln.Addr().String(), Answers: true, State: "active"}
+			self.Figures.CopiesMissing = 3 - looks
+			controlapi.Write(&w, []controlapi.Node{self, {Health: "dead"}})
+		}
+		_, _ = conn.Write(w.Buf) // the command fails without it
+	}
+
+	return looks
+}
+
+func TestWaitReturnedBeforeTheReplicasWereComplete(t *testing.T) {
+	for flag, want := range map[string]int{"--healthy": 0, "--replicated": 3} {
+		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = ln.Close() })
+
+		looks := make(chan int, 1)
+		go func() { looks <- refillingMember(ln) }() // ends with the command
+		clusterCmd(t, ln.Addr().String(), "wait", flag)
+		if got := <-looks; got != want {
+			t.Errorf("%s has looked at the replicas %d times, want %d", flag, got, want)
+		}
 	}
 }
 

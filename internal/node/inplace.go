@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,17 +16,20 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// This file is the node's part of a restart in place. To the cluster that is SHUTDOWN SAVE and a
-// start, during which the ports stay open. Executing the next binary is up to the Program.
+// This file is the node's part of a restart in place. To the cluster that is SHUTDOWN SAVE, or SIGTERM if it
+// hands its slots over, and a start. The ports stay open meanwhile. Executing the next binary is up to the Program.
 
 // Program is the program around a node, if it can replace itself.
 type Program interface {
 	// Check finds out whether the next binary would start and carry on from this node.
 	Check(ctx context.Context, now Running) (controlapi.RestartCheck, error)
+	// WantsHandover tells whether other members are to serve the slots during a restart.
+	WantsHandover() bool
 	// Restart begins the restart that was checked last. After an error nothing has changed.
-	Restart() error
+	Restart(handOver bool) error
 	// Status says how the program was started. The node adds what it knows.
 	Status() controlapi.RestartStatus
 	// Inherited is nil unless the program was started by a restart in place.
@@ -40,6 +44,8 @@ type Inherited struct {
 	Gossip   *membership.Sockets // nil for a single node
 	GossipIP string              // that was advertised
 	Members  []string            // the addresses of the others
+
+	HandedOver bool // they have taken its slots over, and serve them until it asks
 }
 
 // Running is the state of a node that its next process has to agree with.
@@ -70,6 +76,7 @@ func (o *Options) UseProgram(ctx context.Context) {
 type inPlace struct {
 	n         *Node
 	busy      atomic.Bool // a check runs, or the restart has begun
+	begun     atomic.Bool
 	stopAsked atomic.Bool // see StopAsked
 }
 
@@ -129,10 +136,10 @@ func (p *inPlace) restartInPlace(user, mode string) (controlapi.RestartCheck, er
 
 	check, err := p.checkRestart()
 	if err == nil && mode != "CHECK" {
-		err = p.beginRestart(user, check.Cautions, mode == "FORCE")
+		err = p.beginRestart(user, &check, mode == "FORCE")
 	}
 
-	if !p.n.Staying() {
+	if !p.n.Staying() && !p.begun.Load() {
 		if !p.n.control.Frozen() { // else the room is that of a stop
 			p.n.eng.CancelKeep()
 		}
@@ -155,12 +162,22 @@ func (p *inPlace) checkRestart() (check controlapi.RestartCheck, err error) {
 		return check, err
 	}
 	check.Boot = strconv.FormatUint(p.n.boot, 10)
+	if p.n.o.Program.WantsHandover() && p.hasStandIn() {
+		check.HandoverMS = max(p.n.o.DrainLimit().Milliseconds(), 1)
+	}
 	p.forecastPause(&check)
 
 	if err := p.n.prepareSave(); err != nil {
 		return check, fmt.Errorf("the entries cannot be saved: %w; mend that, or restart the node by SIGTERM", err)
 	}
 	return check, nil
+}
+
+// hasStandIn tells whether another member would take slots. Without one, clients are better off waiting.
+func (p *inPlace) hasStandIn() bool {
+	return slices.ContainsFunc(p.n.View().Members(), func(m topology.Member) bool {
+		return m.ID != p.n.id && m.Weight > 0
+	})
 }
 
 func (p *inPlace) runningState() Running {
@@ -180,7 +197,8 @@ func (p *inPlace) runningState() Running {
 	return Running{Alone: p.n.View().Len() == 1, Changed: changed, Users: p.n.front.Users().Lines(), Secrets: p.n.secrets.Ring()}
 }
 
-func (p *inPlace) beginRestart(user string, cautions []string, force bool) error {
+func (p *inPlace) beginRestart(user string, check *controlapi.RestartCheck, force bool) error {
+	cautions := check.Cautions
 	if len(cautions) > 0 && !force {
 		return errors.New(strings.Join(cautions, "; ") + "; FORCE restarts all the same")
 	}
@@ -191,11 +209,16 @@ func (p *inPlace) beginRestart(user string, cautions []string, force bool) error
 		return err
 	}
 
+	handOver := check.HandoverMS > 0
 	p.n.control.AnnounceRestart(user)
-	if err := p.n.o.Program.Restart(); err != nil {
+	if err := p.n.o.Program.Restart(handOver); err != nil {
 		return err
 	}
-	p.n.Stay()
+
+	p.begun.Store(true)
+	if !handOver {
+		p.n.Stay()
+	}
 	p.n.log.Info("restart in place requested by a client", "cautions", cautions)
 	return nil
 }
@@ -219,6 +242,18 @@ func (n *Node) PrepareRestart(ctx context.Context) error {
 		n.copies.streams.CaughtUp(ctx)
 	}
 	return err
+}
+
+// HandOverForRestart takes the place of PrepareRestart if the others are to serve the slots meanwhile.
+// A signal does not cut it short, since that asks for the same drain.
+func (n *Node) HandOverForRestart() {
+	ctx, cancel := context.WithTimeout(n.ctx, n.o.DrainLimit()+lingerReserve)
+	defer cancel()
+
+	// The node has left either way, and what nobody has taken goes to the warm file.
+	if err := n.Drain(ctx); err != nil {
+		n.log.Warn("the handover is incomplete; restarting all the same", "error", err)
+	}
 }
 
 // joinInherited goes straight back to the members of the previous process, and reports whether that

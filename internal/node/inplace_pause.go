@@ -79,7 +79,7 @@ func (p *inPlace) forecastPause(check *controlapi.RestartCheck) {
 	pause := expectedPause(now.ServedKeys, max(now.ArenaBytes-now.ReplicaBytes, 0), found, last)
 	check.PauseMS = pause.Milliseconds()
 
-	if p.n.View().Len() > 1 {
+	if p.n.View().Len() > 1 && check.HandoverMS == 0 {
 		check.Warning = pauseWarning(pause, p.n.o.HoldDown, found.Live, p.n.Features().Has(feature.LongHoldDown))
 	}
 }

@@ -68,6 +68,11 @@ func (n *Node) takeShare(ctx context.Context) error {
 // awaitShare waits until this node serves its first slots. A silent member, or one that changes
 // before it, delays the start by startWait at most.
 func (n *Node) awaitShare(ctx context.Context) {
+	// Clients are held until the start ends, and are sent here from now on. The stand-ins can answer for them.
+	if n.o.Inherited != nil && n.o.Inherited.HandedOver && n.View().Len() > 1 {
+		return
+	}
+
 	limit := startWait
 	if n.o.Inherited != nil { // its clients are held until then, and would get errors afterwards
 		limit = max(limit, n.o.JoinTimeout)

@@ -63,5 +63,5 @@ func (n *Node) savePoints() string {
 
 // savingIsOff reports whether CONFIG SET save "" applies. As in Redis, an order to save overrides it.
 func (n *Node) savingIsOff() bool {
-	return n.savePoints() != "" && n.introspect.SavePoints() == "" && !n.Staying()
+	return n.savePoints() != "" && n.introspect.SavePoints() == "" && !n.Staying() && !n.inPlace.begun.Load()
 }

@@ -255,7 +255,8 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	if why := b.refusesCopies(p, slot); why != "" {
 		return why
 	}
-	if !b.later.Empty() && b.isSteady(p) { // a refill would hold up the steps, and p has an interim holder
+	returning := !b.later.Empty() || (!b.gained.Empty() && len(b.parked) > 0)
+	if returning && b.isSteady(p) { // a refill would take the CPU from the slots that clients wait for
 		return "this node is taking its own slots back"
 	}
 	if _, exported := b.exported[slot]; exported && b.awaitsClaim(p, slot) {
@@ -329,6 +330,18 @@ func (b *Barrier) dropCopies(slot uint16) {
 			b.slots.SetReplica(slot, false)
 		}
 	})
+}
+
+// abandonCopies ends copies and leaves their entries to the engine, which is about to close. That removes
+// all that is not saved in one pass over its index, while clients wait; dropCopies takes a pass for each slot.
+func (b *Barrier) abandonCopies() {
+	for slot := range b.copies.Tagged {
+		_, exported := b.exported[slot]
+		if b.history[slot] == nil && !exported { // else the slot is saved, and its copies must not be
+			b.forgetBackup(slot)
+			b.copies.change(slot, 0, func() {})
+		}
+	}
 }
 
 // keepCopies makes the copies of a slot its content, but for what is known to be

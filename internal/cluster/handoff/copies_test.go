@@ -228,3 +228,20 @@ func TestAcceptCopies(t *testing.T) {
 		})
 	}
 }
+
+func TestRefillsRanWhileClientsWaitedForARestart(t *testing.T) {
+	other := Peer{nodeID(1), 1}
+	b := NewBarrier(Peer{nodeID(0), 1}, newCopySlots(2), 2, func() time.Time { return time.Unix(1, 0) })
+	b.steady = func(Peer) bool { return true }
+	b.Restore(&reconcile.Inventory{Parts: []reconcile.Part{{}}}, Previous{})
+
+	asks := b.Adopt(targets([]int{0, 1}, []int{0, 1}))
+	if b.AcceptCopies(other, 1, false) == "" {
+		t.Error("copies are accepted before the own slot is open")
+	}
+
+	b.Answered(asks[0], Answer{Agreed: true})
+	if why := b.AcceptCopies(other, 1, false); why != "" {
+		t.Error(why)
+	}
+}

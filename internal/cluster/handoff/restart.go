@@ -33,6 +33,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 		}
 	}
 	b.parkUnopened(!how.Quiet)
+	b.abandonCopies()
 	b.Retire()
 	r := &reconcile.Inventory{Now: b.millis(), Started: b.thereSince(b.started, b.roster), Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage

@@ -125,6 +125,8 @@ type Process struct {
 	LogLevel, LogFormat string
 	LogFile, PIDFile    string
 
+	RestartHandover bool
+
 	UnixSocket     string
 	UnixSocketPerm fs.FileMode
 
@@ -246,6 +248,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "per cent of max-memory up to which collections without a TTL are evicted last, since frameworks keep tag indexes in them; lower it if yours are cached values, or 0 to evict them like any key"},
 		{Name: "warm-dir", Example: "/dev/shm", Kind: text(&v.WarmDir, maxText),
 			Usage: "directory that keeps the entries across a clean restart, or off; defaults to data-dir and needs up to max-memory of space; shared memory is fastest, and is reserved at startup"},
+		{Name: "restart-handover", Default: "off", Example: "on", Kind: toggle(&p.RestartHandover),
+			Usage: "in a restart in place, hand the slots to the other members first, as on SIGTERM; requests then do not wait for the node, but the restart takes longer, and a full cluster can lose cold keys"},
 		{Name: "serve-unverified", Default: "off", Example: "on", Kind: toggle(&v.ServeUnverified),
 			Usage: "serve the entries of a warm file for five to ten minutes even if a missing node may have changed them; by default they are withheld until it is back"},
 		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy), serverDefault: true,

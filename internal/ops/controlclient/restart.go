@@ -22,6 +22,8 @@ const (
 	restartAskWait = 30 * time.Second
 	// restartPoll is the time between two looks at a restart.
 	restartPoll = 200 * time.Millisecond
+	// rejoinWait is how long the news of a return may take to reach the member that is asked.
+	rejoinWait = 5 * time.Second
 )
 
 // askRestart sends RING RESTART to the member at an address.
@@ -55,7 +57,7 @@ func (c *Client) CheckRestart(ctx context.Context, addr string) (controlapi.Rest
 }
 
 // Restart restarts the member at an address in place. It fails unless that serves again within the
-// timeout, with its next binary and its entries.
+// timeout, with its next binary and its entries. The time of a handover does not count.
 func (c *Client) Restart(ctx context.Context, addr string, force bool, timeout time.Duration) (controlapi.RestartStatus, error) {
 	mode := "NOW"
 	if force {
@@ -66,6 +68,7 @@ func (c *Client) Restart(ctx context.Context, addr string, force bool, timeout t
 		return controlapi.RestartStatus{}, err
 	}
 	_ = c.Close() // the connection may be one to that member
+	c.awaitHandover(ctx, addr, &before, timeout)
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -88,6 +91,21 @@ func (c *Client) Restart(ctx context.Context, addr string, force bool, timeout t
 	return controlapi.RestartStatus{}, fmt.Errorf("it did not return within %s; see its log", timeout)
 }
 
+// awaitHandover waits for as long as the process that took the order still answers, up to its own limit.
+func (c *Client) awaitHandover(ctx context.Context, addr string, before *controlapi.RestartCheck, patience time.Duration) {
+	end := time.Now().Add(time.Duration(before.HandoverMS) * time.Millisecond)
+
+	for time.Now().Before(end) && await.Sleep(ctx, restartPoll) {
+		call, cancel := context.WithTimeout(ctx, patience)
+		status, err := askRestart[controlapi.RestartStatus](call, c, addr, "STATUS")
+		cancel()
+
+		if err != nil || status.Boot != before.Boot {
+			return
+		}
+	}
+}
+
 // orderRestart repeats the order while the member sees an obstacle. Another member has just found
 // the cluster settled, but this one may learn that a moment later.
 func (c *Client) orderRestart(ctx context.Context, addr, mode string, patience time.Duration) (controlapi.RestartCheck, error) {
@@ -106,7 +124,8 @@ func (c *Client) orderRestart(ctx context.Context, addr, mode string, patience t
 // and the copies that a restarted member held were made again. report gets each reason why not.
 // It returns the members as they are then.
 func (c *Client) AwaitSettled(ctx context.Context, members []controlapi.Node, timeout time.Duration, report func(why string)) ([]controlapi.Node, error) {
-	for end := time.Now().Add(timeout); ; {
+	began := time.Now()
+	for end := began.Add(timeout); ; {
 		nodes, err := c.Nodes(ctx)
 		if err != nil {
 			return nil, err
@@ -114,7 +133,9 @@ func (c *Client) AwaitSettled(ctx context.Context, members []controlapi.Node, ti
 		nodes = Living(nodes)
 
 		why, err := c.unsettled(nodes, members)
-		if err != nil || why == "" {
+		if err != nil && time.Since(began) < rejoinWait {
+			why = err.Error()
+		} else if why == "" {
 			return nodes, err
 		}
 

@@ -12,6 +12,9 @@ type RestartCheck struct {
 	// These two are missing up to release ea7e5b9.
 	PauseMS int64  `json:"pause_ms"` // an estimate
 	Warning string `json:"warning"`  // a risk that needs no FORCE
+
+	// HandoverMS is how long the member may take to hand its slots over before it stops; 0: it keeps them.
+	HandoverMS int64 `json:"handover_ms,omitempty"`
 }
 
 // RestartStatus is the reply to RING RESTART STATUS: how the member's process began.

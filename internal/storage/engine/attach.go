@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"runtime"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -243,6 +244,8 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		if !keep {
 			_, all := s.detach()
 			s.discard(all)
+		} else if !o.AsFound {
+			s.dropSmallSlots(rest)
 		}
 		s.unlock()
 		for _, slot := range rest {
@@ -267,6 +270,26 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 	// writes are refused under the lock.
 	err = errors.Join(err, e.closeArena())
 	return k, errors.Join(err, e.closeFile())
+}
+
+// dropSmallSlots removes the entries of those slots, given in order, that have no directory. Dozens of them
+// share a page of the index, which DropSlot would walk once for each.
+func (s *shard) dropSmallSlots(slots []uint16) {
+	var all []found
+	for _, slot := range slots {
+		block := s.blockAt(s.e.place(slot))
+		if block == 0 || s.slot(slot).keys == 0 {
+			continue
+		}
+
+		all = s.gather(s.e.arena.page(block), all[:0])
+		for _, f := range all {
+			of := s.e.arena.record(f.l).slot()
+			if _, goes := slices.BinarySearch(slots, of); goes {
+				s.invalidate(byNode, of, f, 0)
+			}
+		}
+	}
 }
 
 // closeArena gives the memory back at once, and its addresses when nobody can

@@ -460,3 +460,30 @@ func TestAttachAborted(t *testing.T) {
 		})
 	}
 }
+
+func TestReplicasThatSharePagesWithServedSlotsAreNotSaved(t *testing.T) {
+	const slots, keys = 3000, 4
+	path := filepath.Join(t.TempDir(), "arena")
+	o := Options{Now: newClock().now, MaxBytes: 8 << 20, File: path, NoBackground: true}
+	e := reopen(t, path, o)
+	for slot := range uint16(slots) {
+		for key := range byte(keys) {
+			mustSet(t, e, slot, []byte{'k', key, byte(slot), byte(slot >> 8)}, []byte("v"), 0)
+		}
+		if slot%3 != 0 {
+			e.SetServing(slot, false)
+			e.SetReplica(slot, true)
+		}
+	}
+	if _, err := e.CloseWith(CloseOptions{}); err != nil {
+		t.Fatal(err)
+	}
+
+	e = reopen(t, path, o)
+	defer mustClose(t, e)
+	for slot := range uint16(slots) {
+		if has := e.SlotStats(slot).Keys; (slot%3 == 0 && has != keys) || (slot%3 != 0 && has != 0) {
+			t.Fatalf("slot %d has %d keys", slot, has)
+		}
+	}
+}

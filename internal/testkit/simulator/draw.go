@@ -67,7 +67,7 @@ func Draw(seed uint64) Script {
 	}
 	d.addClients()
 	if d.chance(15) {
-		d.at("restart %s pause=%v", d.around(15*time.Second))
+		d.at("restart %s pause=%v handover="+yesNo(seed%2 == 1), d.around(15*time.Second))
 	}
 	d.addCompression(seed)
 	d.addSlowness(seed)

@@ -11,7 +11,7 @@ import (
 // restartInPlace does to each node what `ringcache cluster restart` does, and waits until it serves.
 func (w *world) restartInPlace(a Act) (done bool) {
 	for _, p := range w.responsive(a.Words) {
-		inherited := w.stopInPlace(p)
+		inherited := w.stopInPlace(p, a.Options["handover"] == "yes")
 		if inherited == nil {
 			continue
 		}
@@ -25,11 +25,14 @@ func (w *world) restartInPlace(a Act) (done bool) {
 }
 
 // stopInPlace ends a process and keeps its port open. It returns nil if the process cannot restart.
-func (w *world) stopInPlace(p *process) *node.Inherited {
+func (w *world) stopInPlace(p *process, handOver bool) *node.Inherited {
 	w.mu.Lock()
 	possible := p.dir != "" && p.started && p.ending == "" && !p.diskFull && p.machine.host == p.host
 	if possible {
 		p.ending = endSave // the guarantees are the same
+		if handOver {
+			p.ending = endTerm
+		}
 		p.told = time.Now()
 		w.noteMove(p)
 	}
@@ -39,10 +42,14 @@ func (w *world) stopInPlace(p *process) *node.Inherited {
 	}
 
 	p.cancel()
-	w.must(p.node.PrepareRestart(context.Background()))
+	if handOver {
+		p.node.HandOverForRestart()
+	} else {
+		w.must(p.node.PrepareRestart(context.Background()))
+	}
 
 	// Dials wait at this listener until the next process accepts them.
-	inherited := &node.Inherited{Listener: w.net.Listen(p.host, p.addr())}
+	inherited := &node.Inherited{Listener: w.net.Listen(p.host, p.addr()), HandedOver: handOver}
 	p.keepsPort.Store(true)
 	for _, m := range p.node.View().Members() {
 		if m.ID != p.node.ID() {

@@ -67,7 +67,7 @@ func (w *world) outrun(a Act) bool {
 // restartBesideReplicas draws out both waits of a new process: for the members' agreement, and for its first
 // copies. The replicas have to answer throughout, so the site needs room. It returns nil if no restart is possible.
 func (w *world) restartBesideReplicas(p *process, others []*process, keys []string) *process {
-	inherited := w.stopInPlace(p)
+	inherited := w.stopInPlace(p, false)
 	if inherited == nil {
 		return nil
 	}

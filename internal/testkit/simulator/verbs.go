@@ -16,7 +16,7 @@ var verbs = map[string]verb{
 	"discover": {"", 0, (*world).discover},
 	"term":     {"NODE... [apart=DURATION]", 1, (*world).term},
 	"save":     {"NODE...", 1, (*world).save},
-	"restart":  {"NODE... [pause=DURATION]", 1, (*world).restartInPlace},
+	"restart":  {"NODE... [pause=DURATION] [handover=yes]", 1, (*world).restartInPlace},
 	"drain":    {"NODE", 1, (*world).drain},
 	"kill":     {"NODE... [silent=yes]", 1, (*world).crash},
 	"stop":     {"NODE|SITE [keep=yes|no]", 1, (*world).stopCluster},

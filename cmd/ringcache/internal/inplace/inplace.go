@@ -54,6 +54,8 @@ type inheritance struct {
 	Members []string       `json:"members"`
 	Paused  time.Time      `json:"paused"` // since when clients wait
 	Fault   string         `json:"fault"`
+
+	HandedOver bool `json:"handed_over,omitempty"` // see node.Inherited
 }
 
 // Serving is what a process runs.
@@ -79,9 +81,10 @@ type Process struct {
 	pause   time.Duration // set before serving
 
 	// The node calls Check and Restart one at a time, and neither once a restart has begun.
-	checked os.FileInfo // of the binary
-	held    map[string]int
-	ordered chan struct{}
+	checked  os.FileInfo // of the binary
+	held     map[string]int
+	handOver bool // the restart that was ordered begins with a drain
+	ordered  chan struct{}
 }
 
 // Open takes over what a previous binary has left to this process, if anything. It must be called
@@ -179,6 +182,7 @@ func (p *Process) Inherited() *node.Inherited {
 	}
 
 	inherited := &node.Inherited{Listener: p.listeners[data], Host: p.from.Host, Port: p.from.Port, Members: p.from.Members}
+	inherited.HandedOver = p.from.HandedOver
 	if streams := p.listeners[gossipStreams]; streams != nil {
 		inherited.Gossip = &membership.Sockets{Streams: streams, Packets: p.packets}
 		inherited.GossipIP, _, _ = net.SplitHostPort(p.from.Gossip)

@@ -83,8 +83,12 @@ func (s *Serving) sockets() map[string]socket {
 	return sockets
 }
 
+// WantsHandover implements node.Program.
+func (p *Process) WantsHandover() bool { return p.serving.Load().Config.RestartHandover }
+
 // Restart implements node.Program.
-func (p *Process) Restart() (err error) {
+func (p *Process) Restart(handOver bool) (err error) {
+	p.handOver = handOver
 	p.held, err = holdSockets(p.serving.Load().sockets())
 	if err == nil {
 		close(p.ordered)
@@ -101,7 +105,9 @@ func (p *Process) Replace(ctx context.Context) error {
 	defer release(p.held)
 	s := p.serving.Load()
 	log := s.Config.Options.Logger
-	if err := s.Parts.Node.PrepareRestart(ctx); err != nil {
+	if p.handOver {
+		s.Parts.Node.HandOverForRestart()
+	} else if err := s.Parts.Node.PrepareRestart(ctx); err != nil {
 		return err
 	}
 
@@ -137,6 +143,8 @@ func (p *Process) inheritanceOf(s *Serving) inheritance {
 		Port:    self.Port,
 		Gossip:  self.Gossip,
 		Paused:  time.Now(),
+
+		HandedOver: p.handOver,
 	}
 
 	for _, m := range s.Parts.Node.View().Members() {
