@@ -179,6 +179,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	}
 	p.wg.Go(p.tidy)
 	p.wg.Go(p.reportUnsupported)
+	p.wg.Go(p.reportFailures)
 	if o.ClientAuth {
 		p.wg.Go(p.recheckUsers)
 	}

@@ -35,32 +35,42 @@ func (p *Proxy) reportUnsupported() {
 	for {
 		select {
 		case u := <-p.unreported:
-			p.tellANode(u)
+			reply := p.tellANode("REFUSED", u.Command, u.Reason, u.Client+" (proxy "+p.Addr()+")")
+			if isError(reply) && p.ctx.Err() == nil {
+				p.log.Warn("a refused command raises no finding, since no node took the report", "command", u.Command, "error", reply.Text())
+			}
 		case <-p.ctx.Done():
 			return
 		}
 	}
 }
 
-func (p *Proxy) tellANode(refused server.Unsupported) {
+// tellANode sends a subcommand of RING until one node takes it, and returns the last reply. Other servers get none.
+func (p *Proxy) tellANode(words ...string) (reply resp.Value) {
 	const attempts = 3
 
 	u := p.sides[New]
 	if sh := u.shape.Load(); sh == nil || !sh.native {
-		return
+		return reply
 	}
 
-	var reply resp.Value
-	nodes := u.nodes()
-	client := refused.Client + " (proxy " + p.Addr() + ")"
+	args := [][]byte{[]byte("RING")}
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+
+	// A frozen node would take the report when it wakes, beside the one that has taken it in its place.
+	nodes := slices.DeleteFunc(slices.Clone(u.nodes()), func(addr string) bool { return u.breakers.find(addr) != nil })
+	reply = errorValue(unavailable(errHung))
 	for one := range slices.Chunk(nodes[:min(len(nodes), attempts)], 1) {
 		ctx, cancel := context.WithTimeout(p.ctx, p.o.Timeout)
-		reply = u.ask(ctx, p.own, one, []byte("RING"), []byte("REFUSED"), []byte(refused.Command), []byte(refused.Reason), []byte(client))[0]
+		reply = u.ask(ctx, p.own, one, args...)[0]
 		cancel()
 
 		if !isError(reply) || p.ctx.Err() != nil {
-			return
+			break
 		}
 	}
-	p.log.Warn("a refused command raises no finding, since no node took the report", "command", refused.Command, "error", reply.Text())
+
+	return reply
 }

@@ -332,6 +332,10 @@ func decode(reply []byte) resp.Value {
 
 func errorValue(text string) resp.Value { return resp.Value{Kind: resp.Error, Str: []byte(text)} }
 
+func isUnavailable(v resp.Value) bool {
+	return isError(v) && resp.ReplyError(v.Str).Code() == replycode.Unavailable
+}
+
 // unavailable is the error reply for a failure of the upstream.
 func unavailable(err error) string {
 	if e, ok := errors.AsType[*respclient.Error](err); ok && e.Sent {

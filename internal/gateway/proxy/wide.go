@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -57,7 +56,7 @@ func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies 
 	for {
 		nodes = u.nodes()
 		replies = u.ask(ctx, j.r.account, nodes, j.Args...)
-		failed := slices.ContainsFunc(replies, func(v resp.Value) bool { return isError(v) && resp.ReplyError(v.Str).Code() == replycode.Unavailable })
+		failed := slices.ContainsFunc(replies, isUnavailable)
 		if !read || !failed || j.Spec.ID == command.RandomKey || u.breakers.countOpen() > 0 || u.refresh(ctx, 0) != nil || ctx.Err() != nil {
 			return nodes, replies
 		}

@@ -3,6 +3,7 @@ package control
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
@@ -29,6 +30,15 @@ func (s *Service) Register(r *service.Registry) {
 	r.Operator(command.RingEvents, func(_ service.Caller, args []string) (any, error) { return s.listEvents(args) })
 	r.Operator(command.RingRefused, func(_ service.Caller, args []string) (any, error) {
 		s.Record(event.New(event.Unsupported, args[0], args[1], args[2]))
+		return nil, nil
+	})
+	r.Operator(command.RingFailed, func(_ service.Caller, args []string) (any, error) {
+		count, err := strconv.ParseUint(args[0], 10, 48)
+		if err != nil {
+			return nil, fmt.Errorf("the count %.32q is no whole number from 0 to 2^48", args[0])
+		}
+
+		s.Record(event.New(event.ProxyFailed, count, args[1]))
 		return nil, nil
 	})
 	r.Operator(command.RingNote, func(c service.Caller, args []string) (any, error) { return nil, s.note(c.UserName(), args) })

@@ -210,6 +210,14 @@ func (s *draft) summaries() []ChangeSummary {
 	return out
 }
 
+// sumOver adds up a counter in the member's rows around two times.
+func (m *member) sumOver(series history.Series, from, to int64) (sum int64) {
+	for row := range m.track.Rows(from-second, to+second) {
+		sum += row.V[series]
+	}
+	return sum
+}
+
 // measure extends a summary until nothing moves any more, or until the second in which the next
 // change begins, and fills in its figures.
 func (s *draft) measure(r *ChangeSummary, limit int64) {
@@ -238,6 +246,10 @@ func (s *draft) measure(r *ChangeSummary, limit int64) {
 	}
 	r.Keys, _ = s.a.sumOver(history.MovedKeys, r.BeganMS, to)
 	r.Bytes, _ = s.a.sumOver(history.MovedBytes, r.BeganMS, to)
+	if m := s.a.members[r.Node]; m != nil && m.SeenMS > 0 && r.Kind == "join" { // without what other changes move meanwhile
+		r.Keys = min(r.Keys, m.sumOver(history.MovedKeys, r.BeganMS, to))
+		r.Bytes = min(r.Bytes, m.sumOver(history.MovedBytes, r.BeganMS, to))
+	}
 	r.Dropped, _ = s.a.sumOver(history.Dropped, r.BeganMS, to)
 	_, r.MissesPeak = s.a.sumOver(history.Misses, r.BeganMS, to)
 	start := r.BeganMS / second * second

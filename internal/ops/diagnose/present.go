@@ -25,7 +25,7 @@ func OfStatus(status *controlapi.Status, connection string) []Finding {
 // ofState returns a finding if the status is degraded. History shows neither a disagreement nor a
 // broken path between two members, and waits some seconds before it blames one.
 func ofState(status *controlapi.Status, connection string) []Finding {
-	if status.State != controlapi.StateDegraded {
+	if status.State != controlapi.StateDegraded || onlyStepsApart(status.Problems) {
 		return nil
 	}
 	f := finding(Warning, 0, say("The cluster is degraded", "集群已降级")).

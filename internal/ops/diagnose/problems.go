@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -18,6 +19,13 @@ var problemWords = []Words{
 	{EN: "{0} slots have no owner", ZH: "{0} 个槽没有所属节点"},
 	{EN: "{0} nodes are joining, {1} leaving; {2} slots of {3} are served, {4} wait for agreement; {5} changes run",
 		ZH: "{0} 个节点正在加入，{1} 个正在退出；{3} 个槽中有 {2} 个在服务，{4} 个等待达成一致；{5} 项变更正在进行"},
+}
+
+// onlyStepsApart reports whether a change runs, and the only other problem is that members are at different steps of it.
+func onlyStepsApart(problems []string) bool {
+	others := slices.DeleteFunc(slices.Clone(problems), func(p string) bool { return strings.Contains(p, " has view ") })
+
+	return len(others) == 1 && strings.HasSuffix(others[0], " changes run")
 }
 
 var placeholder = regexp.MustCompile(`\{\d\}`)

@@ -76,6 +76,7 @@ func changing(s *draft) *Finding {
 	} else {
 		f.SinceMS = s.Changes[0].BeganMS
 	}
+	f.detail(say("Keys that have yet to move are served, but not counted.", "尚未迁移的键仍可访问，但不计入键数。"))
 	if slices.ContainsFunc(s.Changes, func(c change) bool { return c.Paused }) {
 		return f.step(say("The transfer of keys is paused. Resume it when you are ready.", "键的迁移已暂停，可随时继续。"), s.ringcache("migrate resume"))
 	}

@@ -182,7 +182,7 @@ func slowCommands(s *draft, m *member) *Finding {
 		w = m.watch(history.P99)
 	}
 	// A stalled process makes every command look slow. The rule starved speaks of that.
-	if m.bands[history.Stall].left != 0 {
+	if m.bands[history.Stall].left != 0 || s.comesOfAChange(w) {
 		return nil
 	}
 	return s.while(w, func(since int64) *Finding {
@@ -215,6 +215,9 @@ func overloaded(s *draft, m *member) *Finding {
 func late(s *draft, m *member) *Finding {
 	// A round trip has two ends. With only two members, the other's trouble would show here too.
 	if s.has(m) || m.bands[history.Stall].left != 0 || len(s.live) < 3 && len(s.found) > 0 {
+		return nil
+	}
+	if s.comesOfAChange(m.watch(history.RTT)) {
 		return nil
 	}
 	return s.while(m.watch(history.RTT), func(since int64) *Finding {

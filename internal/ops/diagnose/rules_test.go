@@ -120,6 +120,8 @@ var scenarios = []struct {
 		c.SetStatus(source(victim), Status{Links: LinksOf([]controlapi.Link{own}, c.AtMS+offsets[victim])})
 	}},
 	{"errors", "", "", "", set(h.Values{h.Errors: 500})},
+	{"proxy_failed", "", "", "", set(h.Values{}, event.New(event.ProxyFailed, 97, "10.0.0.9:6379"))},
+	{"stopped", victim, "", "", func(c *cluster) { c.leave("", 70) }},
 	{"changing", victim, "", "", func(c *cluster) {
 		c.SetStatus(source(victim), Status{Changes: []change{{Node: victim, BeganMS: c.AtMS + offsets[victim]}}})
 		set(h.Values{h.MovedKeys: 100}, event.New(event.WeightBegan, 2, 1))(c)

@@ -17,10 +17,10 @@ const (
 )
 
 // Acute reports whether a finding is an incident of the cluster itself. Refused commands go on until an
-// application is changed, and a class stays at its quota until that is raised. Neither may hide
+// application is changed, a class stays at its quota until that is raised, and a stopped node may be gone for good. None may hide
 // other trouble for so long.
 func (f *Finding) Acute() bool {
-	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule
+	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule && f.Rule != stoppedRule
 }
 
 // unsupported finds applications that need what ring-cache does not do.

@@ -442,6 +442,7 @@ const (
 	RingClass
 	RingRules
 	RingRefused
+	RingFailed
 	RingRestart
 	RingSlots
 	RingStatus

@@ -151,6 +151,8 @@ var ringSubs = []*Command{
 		Summary: "Returns the rules about keys that this node follows, as its settings spell them.", Complexity: linear("number of rules")},
 	{ID: RingRefused, Usage: "REFUSED command reason client", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary: "Records that a proxy has refused a command, which raises a finding."},
+	{ID: RingFailed, Usage: "FAILED count:int proxy", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Records that a proxy has failed requests for want of an answer, which raises a finding."},
 	{ID: RingRestart, Usage: "RESTART mode=(CHECK | NOW | FORCE | STATUS)", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary:    "Restarts this node in place: NOW if its check has no cautions, FORCE in spite of them. STATUS tells how the last restart went.",
 		Complexity: linear("number of members")},

@@ -1,0 +1,39 @@
+package diagnose
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/event"
+)
+
+// manyFailed is from how many requests a minute somebody should look. One slow command can fail a few.
+const manyFailed = 10
+
+// proxyFailed adds up what proxies have reported lately.
+func proxyFailed(s *draft) *Finding {
+	var failed int64
+	var first, last *sighting
+	for _, e := range s.events {
+		if e.Code == event.ProxyFailed && e.AtMS > s.AtMS-recentFor && e.AtMS <= s.AtMS {
+			failed += firstNumber(e.Arg(0))
+			first = cmp.Or(first, e)
+			last = e
+		}
+	}
+	if first == nil {
+		return nil
+	}
+
+	f := finding(Info, first.AtMS, say("Requests that proxies failed in the last minute: {0}", "最近一分钟代理有 {0} 个请求失败", number(failed)))
+
+	// These reports outlast their cause, and must not raise a second alert for it.
+	explained := slices.ContainsFunc(s.found, func(other Finding) bool { return other.Acute() || other.Rule == "returned" })
+	if failed >= manyFailed && !explained {
+		f.Level = Warning
+	}
+
+	return f.detail(say("The cluster did not answer them in time. The latest report is from {0}.", "集群未能及时应答。最近一次报告来自 {0}。", last.Arg(1))).
+		step(say("If no node was away, check the network between proxies and nodes, and the proxy's timeout.",
+			"若没有节点中断，请检查代理与节点之间的网络以及代理的 timeout。"), s.ringcache("cluster events"))
+}
