@@ -172,7 +172,8 @@ restarts until you change it in its configuration; other nodes lose it at a rest
 
 func newClusterDrain() *cobra.Command {
 	return change(&cobra.Command{
-		Use: "drain NODE", Short: "Make a node hand over its slots and exit", Args: cobra.ExactArgs(1), Example: "  ringcache cluster drain 127.0.0.1:7003",
+		Use: "drain NODE", SuggestFor: []string{"remove", "rm", "delete", "del-node", "forget", "leave"},
+		Short: "Make a node hand over its slots and exit", Args: cobra.ExactArgs(1), Example: "  ringcache cluster drain 127.0.0.1:7003",
 		Long: `Make a node hand over its slots, leave the cluster and exit, as SIGTERM does. If a
 supervisor would restart it, stop it through the supervisor instead.`,
 	}, "DRAIN", "has left the cluster")

@@ -68,11 +68,12 @@ func statusTable(w io.Writer, s controlapi.Status) {
 	fmt.Fprintf(w, "slots\t%d owned, %d served\n", s.SlotsOwned, s.SlotsServed)
 	fmt.Fprintf(w, "view\t%s, epoch %d\n", s.View, s.Epoch)
 	fmt.Fprintf(w, "keys\t%d\n", s.Keys)
+	fmt.Fprint(w, yes(s.Changes > 0, "moving\tkeys that have yet to move are served, but not counted\n"))
 	copiesLine(w, s.Copies)
 	if refill := s.Copies.Refill(); refill != "" {
 		fmt.Fprintf(w, "refill\t%s\n", refill)
 	}
-	fmt.Fprintf(w, "memory\t%s\n", memoryText(s.Bytes, s.MemoryLimit))
+	fmt.Fprintf(w, "memory\t%s (entries and replicas, without buffers)\n", memoryText(s.Bytes, s.MemoryLimit))
 	classLines(w, s.Classes)
 	fmt.Fprintf(w, "commands\t%.0f/s\n", s.CommandsPerSecond)
 	fmt.Fprintf(w, "reads\t%.0f hits/s, %.0f misses/s%s\n", s.HitsPerSecond, s.MissesPerSecond,

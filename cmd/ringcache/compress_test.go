@@ -36,7 +36,7 @@ func TestCompress(t *testing.T) {
 		call(t, addr, `EVAL "for i=1,500 do redis.call('set','product:'..redis.call('incr','n'),string.rep('<td>'..i..'</td>',80)) end" 0`)
 	}
 	advice := "ringcache compress set 'product:*' --addr " + addr
-	contains(t, cli(0, "cluster memory"), "times as many would fit", advice, "BOOKED BESIDE THE ENTRIES")
+	contains(t, cli(0, "cluster memory"), "times as many would fit", advice, "MEMORY OTHER THAN ENTRIES")
 	contains(t, cli(0, "compress try product:*"), "times as many fit", "µs more", advice)
 	contains(t, cli(0, "compress set product:*"), "product:*", "cluster")
 

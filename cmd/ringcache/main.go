@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -269,9 +270,12 @@ func subcommandArgs(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	var names []string
-	nested := "" // a command of that name one level down
+	nested := "" // a command of that meaning, or of that name one level down
 	for _, c := range cmd.Commands() {
 		names = append(names, c.Name())
+		if slices.Contains(c.SuggestFor, args[0]) {
+			nested = c.Name()
+		}
 		if sub, _, _ := c.Find(args[:1]); sub != c {
 			nested = cmp.Or(nested, c.Name()+" "+sub.Name())
 		}
@@ -289,6 +293,13 @@ var unknownFlag = regexp.MustCompile(`^unknown (?:flag: --|shorthand flag: .* in
 // flagHint says what to do about a fault of a flag.
 func flagHint(cmd *cobra.Command, err error) string {
 	if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil {
+		switch {
+		case m[1] == "json" && cmd.Flag("output") != nil:
+			return "did you mean -o json?"
+		case strings.TrimRight(m[1], "0123456789") == "p" && cmd.Flag("addr") != nil:
+			return "did you mean --addr HOST:PORT?"
+		}
+
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 		s := setting.Suggest(m[1], names)

@@ -20,7 +20,7 @@ func newClusterMemory() *cobra.Command {
 		Long: `Show the miss-ratio curve: how many of the reads of the last 10 to 20 minutes would
 have missed if every node had between a quarter and four times its memory. Nodes
 estimate it from a sample of the keys. Below it is what compression saves, or would
-gain in a full cluster, and what each node has booked beside its entries.
+gain in a full cluster, and what else takes memory on each node.
 See docs/operate/sizing.md#the-miss-ratio-curve.`,
 	}, askMemory, memoryReportText)
 }
@@ -51,7 +51,7 @@ func memoryReportText(w io.Writer, m memoryReport) {
 }
 
 func bookingTable(w io.Writer, nodes []controlapi.NodeCurve) {
-	head := "\nNODE\tABOVE THE GRANT\tBOOKED BESIDE THE ENTRIES\n"
+	head := "\nNODE\tTAKEN FROM MAX-MEMORY\tMEMORY OTHER THAN ENTRIES\n"
 	for _, n := range nodes {
 		var parts []string
 		for _, b := range n.Booked {

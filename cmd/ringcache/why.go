@@ -40,6 +40,10 @@ See docs/operate/troubleshooting.md.`,
 }
 
 func printWhy(w io.Writer, v controlapi.Why) {
+	for _, other := range v.Elsewhere {
+		fmt.Fprintf(w, "In database %d (--db %[1]d): %s\n\n", other.DB, other.Text)
+	}
+	fmt.Fprint(w, yes(len(v.Elsewhere) > 0, "In this database: "))
 	fmt.Fprintf(w, "%s\n\n", strings.TrimSpace(v.Text+"\n"+pasteable(w, v.Advice)))
 	fmt.Fprintf(w, "cause\t%s (%s)\nslot\t%d on %s\n", v.Cause, v.Sure, v.Slot, v.Owner)
 	away := func(ms int64) time.Duration { return time.Since(time.UnixMilli(ms)).Abs().Truncate(time.Second) }

@@ -359,8 +359,8 @@ func (n *Node) logChange(old *published, v *topology.View) {
 		args = append(args, "slots_moved", moved)
 	}
 	level := slog.LevelInfo
-	if len(c.Joined)+len(c.Left)+moved == 0 {
-		level = slog.LevelDebug // somebody's own entry is new
+	if len(c.Joined)+len(c.Left) == 0 {
+		level = slog.LevelDebug // a change moves its slots in dozens of steps, and logs its start and end itself
 	}
 	n.log.Log(n.ctx, level, "new view", args...)
 }

@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"math"
@@ -81,7 +82,7 @@ func (s *Service) sample(t *tally, q *query, slot int, keys, count int64) {
 		}
 		t.databases[int(db)] = true
 		if q.wants(db, key) {
-			f := found{string(keypattern.NextPart(key, len(q.prefix))), sum{keys: 1, bytes: float64(it.Bytes)}}
+			f := found{string(groupOf(key, len(q.prefix))), sum{keys: 1, bytes: float64(it.Bytes)}}
 			if it.Deadline == 0 {
 				f.lasting = 1
 			}
@@ -98,6 +99,20 @@ func (s *Service) sample(t *tally, q *query, slot int, keys, count int64) {
 			t.of(f.prefix).add(f.sum, weight)
 		}
 	}
+}
+
+// groupOf is keypattern.NextPart, but goes past the ":1:" with which Django begins every key.
+func groupOf(key []byte, after int) []byte {
+	part := keypattern.NextPart(key, after)
+	for len(part) > 0 && part[0] == ':' && len(bytes.Trim(part, ":0123456789")) == 0 {
+		longer := keypattern.NextPart(key, len(part))
+		if len(longer) == 0 {
+			break
+		}
+		part = longer
+	}
+
+	return part
 }
 
 // sum is a controlapi.Usage while fractions are added to it.

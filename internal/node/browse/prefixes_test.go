@@ -23,3 +23,11 @@ func TestALongTextIsCutBetweenCharacters(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestDjangoGotOneRow(t *testing.T) {
+	for key, want := range map[string]string{":1:product:7": ":1:product:", ":1:home": ":1:", "user:7:name": "user:", "7:name:x": "7:", "plain": ""} {
+		if got := string(groupOf([]byte(key), 0)); got != want {
+			t.Errorf("%s is under %q, want %q", key, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package control
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/missreason"
@@ -12,6 +13,9 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
+
+// maxElsewhere bounds the other databases in a reply, since each takes a question to all members.
+const maxElsewhere = 3
 
 // Why appends the reply to RING WHY.
 func (s *Service) Why(c service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
@@ -32,21 +36,34 @@ func (s *Service) Why(c service.Caller, _ *command.Command, args [][]byte, w *re
 		w.Error("NOPERM No permissions to access a key")
 		return
 	}
-	controlapi.Write(w, s.why(name))
+
+	// Frameworks choose a database by themselves, and their users seldom know which.
+	why, others := s.why(name)
+	for _, other := range others {
+		name = string(dbkey.Name(dbkey.DB(other), args[2]))
+		if why.Cause != controlapi.WhyPresent && len(why.Elsewhere) < maxElsewhere && c.MayRead(name) {
+			there, _ := s.why(name)
+			why.Elsewhere = append(why.Elsewhere, controlapi.WhyIn{DB: other, Cause: there.Cause, Text: there.Text})
+		}
+	}
+
+	controlapi.Write(w, why)
 }
 
 // why asks all members, because records stay behind when a slot moves.
-func (s *Service) why(name string) controlapi.Why {
+func (s *Service) why(name string) (why controlapi.Why, otherDBs []int) {
 	v, slot, owner := s.node.View(), ring.SlotString(dbkey.Key(name)), ""
 	members := make([]missreason.Member, v.Len())
 	for i, reply := range whyTopic.AskAll(s.o.Members, v, name) {
 		members[i] = missreason.Member{Addr: v.Member(i).Addr(), Process: missreason.ProcessOf(v.Member(i))}
 		if reply.Err == nil {
 			members[i].Evidence = &reply.Answer
+			otherDBs = append(otherDBs, reply.Answer.OtherDBs...)
 		}
 		if i == v.Owner(slot) {
 			owner = members[i].Addr
 		}
 	}
-	return missreason.Judge(slot, owner, members, s.o.Now())
+	slices.Sort(otherDBs)
+	return missreason.Judge(slot, owner, members, s.o.Now()), slices.Compact(otherDBs)
 }

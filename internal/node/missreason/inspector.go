@@ -45,6 +45,8 @@ type Evidence struct {
 	Holders []int64 `json:"holders"` // the latest processes that had the slot before
 	Loss    Loss    `json:"loss"`
 	Gone    []Gone  `json:"gone"` // the oldest first
+
+	OtherDBs []int `json:"other_dbs"` // in which it has or remembers a key of that name
 }
 
 // Loss says that a holder of the slot vanished with its entries.
@@ -100,6 +102,7 @@ func (w *Inspector) Adopted(v *topology.View) {
 func (w *Inspector) Inspect(name []byte) Evidence {
 	slot := ring.Slot(dbkey.Key(name))
 	t := evidenceOf(w.eng.Trace(slot, name))
+	t.OtherDBs = w.otherDatabases(slot, name)
 	h := w.barrier.History(slot)
 	for _, term := range h.Terms {
 		t.Holders = append(t.Holders, int64(term.Process))
@@ -113,6 +116,26 @@ func (w *Inspector) Inspect(name []byte) Evidence {
 	defer w.mu.Unlock()
 	t.Started, t.Gone = w.started, slices.Clone(w.gone)
 	return t
+}
+
+// otherDatabases looks in those that have keys, and in the usual ones, whose last key may have expired.
+func (w *Inspector) otherDatabases(slot uint16, name []byte) (found []int) {
+	asked, key := dbkey.Split(name)
+	used := w.eng.Databases()
+
+	for db := range dbkey.DB(dbkey.MaxDatabases) {
+		if db >= dbkey.DefaultDatabases && !slices.ContainsFunc(used, func(d engine.DBStats) bool { return d.DB == db }) {
+			continue
+		}
+
+		trace := w.eng.Trace(slot, dbkey.Name(db, key))
+		remembered := trace.At != 0 && trace.Cause != engine.CauseCleared
+		if db != asked && (trace.Present || trace.Withheld || remembered) {
+			found = append(found, int(db))
+		}
+	}
+
+	return found
 }
 
 func evidenceOf(tr engine.Trace) Evidence {

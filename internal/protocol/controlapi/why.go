@@ -40,4 +40,13 @@ type Why struct {
 	Silent []string `json:"silent"` // members that did not answer
 	Text   string   `json:"text"`   // the cause as an English sentence
 	Advice string   `json:"advice"` // what to do, in English; may be empty
+
+	Elsewhere []WhyIn `json:"elsewhere"` // only for a key that is not present
+}
+
+// WhyIn is what became of a key of the same name in another database.
+type WhyIn struct {
+	DB    int    `json:"db"`
+	Cause string `json:"cause"`
+	Text  string `json:"text"`
 }

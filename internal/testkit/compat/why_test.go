@@ -25,6 +25,8 @@ func TestWhyOnOneNode(t *testing.T) {
 		c.want(tc[1], append(strings.Split(tc[0], ";"), "RING WHY k")...)
 	}
 	c.want("has not been written", "RING WHY other")
+	c.want("value of 3 bytes", "SELECT 1", "SET django abc", "SELECT 0", "RING WHY django")
+	c.want("deleted or renamed", "SELECT 1", "DEL django", "SELECT 0", "RING WHY django")
 	c.want(`keyspace_misses:0\r`, "INFO stats")
 	fill := func(prefix string, keys, size int) {
 		var lines []string

@@ -19,6 +19,7 @@ function Answer({ name, why: w }) {
   return (
     <Headline level={level} title={guessed ? t('ifExisted', cause) : cause} aside={facts}>
       <p><Key name={name} /></p>
+      {w.elsewhere?.map(o => <p key={o.db}><b><a href={href('why', { key: name, db: o.db || null })}>{t('dbNumber')} {o.db}: {term('cause', o.cause, o.text)}</a></b></p>)}
       {w.reason && <p><b>{term('reason', w.reason, t('usualCause', term('cause', w.reason)))}</b></p>}
       <p>{term('advice', w.cause, w.advice)}</p>
       <Silent addrs={w.silent} />
