@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
@@ -12,9 +13,7 @@ import (
 
 const (
 	// askTimeout bounds one call. After a call that has used it up, the next gets twice as much.
-	askTimeout = 5 * time.Second
-	// slowAskTimeout takes its place for as long after a slow answer: a second call would only add to the load.
-	slowAskTimeout = 20 * time.Second
+	askTimeout = timing.Call
 	// agreementLife is how long an agreement counts, from when its Ask left; see Barrier.Renew.
 	agreementLife = 2 * time.Second
 
@@ -26,7 +25,7 @@ const (
 	// grow with the cluster.
 	repeatSpacing = 10 * time.Millisecond
 	// slowRepeatMax bounds what slow answers and many members add.
-	slowRepeatMax = 2 * time.Second
+	slowRepeatMax = agreementLife
 
 	// A step that has held requests for noticedHold is followed by restFactor times as much rest, up to maxRest.
 	noticedHold = 20 * time.Millisecond
@@ -82,10 +81,9 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 
 	for failed := false; r.depart(ctx, a, !failed); {
 		limit := timeout
-		slowAt := r.slowAt.Load()
-		a.Long = slowAt != nil && time.Since(*slowAt) < slowAskTimeout
+		a.Long = r.answers.Within(timing.Patience) >= slowAgreement
 		if a.Long && a.ID != 0 {
-			limit = slowAskTimeout
+			limit = timing.Patience
 		}
 
 		sent := time.Now()
@@ -95,8 +93,8 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 		}
 
 		took := time.Since(sent)
-		if err == nil && took >= slowAgreement {
-			r.slowAt.Store(new(time.Now()))
+		if err == nil {
+			r.answers.Note(took)
 		}
 		if took >= timeout {
 			timeout = 2 * askTimeout

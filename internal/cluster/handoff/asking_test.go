@@ -190,7 +190,7 @@ func TestStandInThatDiedBetweenStepsLeftNoGap(t *testing.T) {
 
 	asks := woken.Recheck(0)
 	for range 2 {
-		asks = woken.Answered(asks[0], Answer{Ready: true, took: slowAnswer})
+		asks = woken.Answered(asks[0], Answer{Ready: true, took: slowReady})
 	}
 	if asked := SetOf(asks[0].Ranges).Len(); asked != stepSlots {
 		t.Fatalf("a slow stand-in is asked for %d slots", asked)

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -32,7 +33,7 @@ func lifeOf(long bool) time.Duration {
 // allowance is how much later than usual the next Ask of a slow asker may come.
 func (q *Request) allowance() time.Duration {
 	if q.Long {
-		return slowAskTimeout
+		return timing.Patience
 	}
 
 	return 0

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // Bounds of the asking.
 const (
-	adoptWait      = 500 * time.Millisecond // how long new targets wait for the answers under way
+	adoptWait      = timing.Slow            // how long new targets wait for the answers under way
 	remindInterval = 500 * time.Millisecond // how often the owner of lost slots is reminded
 	// choreRestFactor is the least such interval over what its chores took, up to maxRest. They go through all slots
 	// that are moving, under the lock that every answer needs.
@@ -76,9 +77,9 @@ type Runner struct {
 	holdingSince time.Time // when the givers were first asked to give the present step up
 	released     Set       // for which last Asks have left, so nobody may be serving them
 
-	stepping   atomic.Bool               // see Stepping
-	slowAt     atomic.Pointer[time.Time] // when an answer was slow last
-	agreements map[uint64]datedAsk       // by ID; see renewAgreements
+	stepping   atomic.Bool         // see Stepping
+	answers    timing.Peak         // to Asks alone: a long agreement delays copies and verdicts, so no other slow call may cause one
+	agreements map[uint64]datedAsk // by ID; see renewAgreements
 	promises   promises
 
 	changed await.Broadcast // notified, under mu, whenever bits or targets change

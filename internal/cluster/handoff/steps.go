@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -26,15 +27,15 @@ const (
 	minStepSlots = 32
 	// A starved node begins with starvedStepSlots. Steps are halved towards that after a longHold, and doubled after a shortHold.
 	starvedStepSlots = 64
-	longHold         = 500 * time.Millisecond
-	shortHold        = 100 * time.Millisecond
-	// slowAnswer is a time for READY at which giving thousands of slots up would take seconds.
-	slowAnswer = 50 * time.Millisecond
-	// stepsWithin is how soon an owner that takes steps asks again. It is longer than maxRest.
-	stepsWithin = 5 * time.Second
+	longHold         = timing.Slow
+	shortHold        = timing.Tick
+	// slowReady is a time for READY at which giving thousands of slots up would take seconds.
+	slowReady = 50 * time.Millisecond
+	// stepsWithin is how soon an owner that takes steps asks again.
+	stepsWithin = maxRest + slowRepeatMax
 	// longStandstill is one after which others are likely to serve this node's slots.
 	longStandstill = 10 * time.Second
-	// slowRecheck is slowAnswer for this node and their merge: the time that it took to note a standstill in its slots.
+	// slowRecheck is slowReady for this node and their merge: the time that it took to note a standstill in its slots.
 	slowRecheck = 200 * time.Millisecond
 )
 
@@ -54,7 +55,7 @@ func stepOfFile(was Previous) int {
 func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	// The stand-in must have run since the stop: otherwise the file is withheld until all of its slots are open.
 	large := b.fileStep != 0 && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
-	slow := (took >= slowAnswer || b.starved || b.longAway) && b.gained.Len() > stepSlots && !b.awaitsFiles()
+	slow := (took >= slowReady || b.starved || b.longAway) && b.gained.Len() > stepSlots && !b.awaitsFiles()
 	if b.step != 0 || (!large && !slow) {
 		return false
 	}

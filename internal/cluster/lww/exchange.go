@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -20,8 +21,7 @@ const (
 	repairPeriod = 5 * time.Second
 	// congestedRepairs is one in how many of those a congested cluster makes.
 	congestedRepairs = 12
-	// exchangeWait bounds one exchange, and exchangeParallel how many run at a time.
-	exchangeWait     = time.Second
+	// exchangeParallel is how many exchanges run at a time.
 	exchangeParallel = 8
 	// fetchTries is how many members a starting node tries.
 	fetchTries = 3
@@ -68,7 +68,7 @@ func (m *Map[R]) run() {
 
 // Sync returns when all members have this node's records, or after a second.
 func (m *Map[R]) Sync() {
-	ctx, cancel := context.WithTimeout(m.r.ctx, exchangeWait)
+	ctx, cancel := context.WithTimeout(m.r.ctx, timing.Answer)
 	defer cancel()
 	m.exchangeAll(ctx, m.r.others(m.schema.Needs), nil)
 }
@@ -101,7 +101,7 @@ func (m *Map[R]) fetch(ctx context.Context) {
 // exchange gives a member some records and takes those that it knows better. If it still lacks
 // some, a second round gives it all of them.
 func (m *Map[R]) exchange(ctx context.Context, addr string, records []R) error {
-	ctx, cancel := context.WithTimeout(ctx, exchangeWait)
+	ctx, cancel := context.WithTimeout(ctx, timing.Answer)
 	defer cancel()
 	for range 2 {
 		args := [][]byte{[]byte(m.schema.Command), []byte(formatDigest(m.Digest()))}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
@@ -35,7 +36,7 @@ func OwnAddress(ctx context.Context, d Discovery, log *slog.Logger) string {
 			told = time.Now()
 			log.Warn("not ready: waiting for a network that leads to the seeds", "why", err)
 		}
-		if !sleep(ctx, maxPause/2) {
+		if !sleep(ctx, timing.Beat/2) {
 			break
 		}
 	}
@@ -55,7 +56,7 @@ func routeToSeeds(ctx context.Context, d Discovery) (ip net.IP, last error) {
 	if d == nil {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.Call)
 	defer cancel()
 	seeds, last := d.Seeds(ctx)
 	for i := 0; i < len(seeds) && !ip.IsGlobalUnicast(); i++ {
@@ -163,7 +164,7 @@ func (n OwnName) Resolve(ctx context.Context) (string, error) {
 			}
 			n.Logger.Warn("not ready: waiting until the advertised name leads to this node", "name", n.Host, "why", err, "limit", n.Wait.String())
 		}
-		if !sleep(ctx, maxPause/2) {
+		if !sleep(ctx, timing.Beat/2) {
 			return "", ctx.Err()
 		}
 	}
@@ -171,7 +172,7 @@ func (n OwnName) Resolve(ctx context.Context) (string, error) {
 
 // look resolves the name once, IPv4 first.
 func (n OwnName) look(ctx context.Context) (ip netip.Addr, own bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.Call)
 	defer cancel()
 	ips, err := n.Lookup(ctx, "ip", n.Host)
 	if err != nil {

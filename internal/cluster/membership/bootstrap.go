@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -16,12 +17,6 @@ const (
 	// absentWait is how long a node waits for seeds at which nothing runs, so that
 	// nodes which are started together meet before any of them serves.
 	absentWait = time.Second
-	// firstRound bounds the first round: a silent seed must not delay the second
-	// look at one that was about to start.
-	firstRound = time.Second
-	// The pause between rounds is a tenth of the time spent, within these bounds.
-	minPause = 100 * time.Millisecond
-	maxPause = time.Second
 	// remindEvery is how often the log repeats why a node still waits.
 	remindEvery = 10 * time.Second
 )
@@ -51,7 +46,8 @@ func (b Bootstrap) Run(ctx context.Context) (joined bool, err error) {
 	answered := began // when a seed last answered with an error
 	var last *seedsError
 	var told time.Time
-	for limit := min(firstRound, b.Timeout); ; {
+	// The first round is short: a silent seed must not delay the second look at one that was about to start.
+	for limit := min(timing.Answer, b.Timeout); ; {
 		joined, failed := b.round(ctx, limit)
 		if b.findsFormer(ctx, joined, began) {
 			return true, nil
@@ -85,7 +81,7 @@ func (b Bootstrap) Run(ctx context.Context) (joined bool, err error) {
 			b.Logger.Warn("not ready: still trying to join the cluster", "why", failed.Error())
 		}
 		last = failed
-		sleep(ctx, min(max(time.Since(began)/10, minPause), maxPause))
+		sleep(ctx, min(max(time.Since(began)/10, timing.Tick), timing.Beat))
 		limit = max(b.Timeout, remindEvery)
 		if !b.KeepTrying {
 			limit = b.Timeout - time.Since(began)

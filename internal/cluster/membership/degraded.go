@@ -1,6 +1,10 @@
 package membership
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
+)
 
 // How well a living peer serves. This is only shown; no View depends on it.
 
@@ -27,18 +31,18 @@ func (p *detector) saysDegraded(now time.Time, q *peer, degraded bool) {
 // causes a dial, which reads the peer's data and may fail too.
 func (p *detector) requestFailed(now time.Time, q *peer) {
 	// The oldest failures stay, to tell lasting trouble from a burst.
-	keep := recent(q.troubles, now, troubleWindow)
+	keep := recent(q.troubles, now, timing.Spell)
 	q.troubles = append(keep[:min(len(keep), troubleLimit-1)], now)
-	if !q.failing && len(q.troubles) == troubleLimit && now.Sub(q.troubles[0]) >= troubleSpread {
+	if !q.failing && len(q.troubles) == troubleLimit && now.Sub(q.troubles[0]) >= timing.Answer {
 		q.failing, p.dirty = true, true
 		p.actOn(q, actDegraded, "requests to it get no answer")
 	}
 	p.dialSoon(now, q)
 }
 
-// checkRecovered clears q.failing when no request has failed for troubleWindow.
+// checkRecovered clears q.failing when no request has failed for timing.Spell.
 func (p *detector) checkRecovered(now time.Time, q *peer) {
-	if !q.failing || len(q.troubles) > 0 && now.Sub(q.troubles[len(q.troubles)-1]) <= troubleWindow {
+	if !q.failing || len(q.troubles) > 0 && now.Sub(q.troubles[len(q.troubles)-1]) <= timing.Spell {
 		return
 	}
 	q.failing, q.troubles, p.dirty = false, q.troubles[:0], true

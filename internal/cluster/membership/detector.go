@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // Timings of the detector. DESIGN.md says why.
 const (
-	tickEvery      = 100 * time.Millisecond
-	pauseGap       = time.Second            // a longer gap between ticks: we were paused
-	watchEvery     = time.Second            // own dials of watched peers, +-25 %
+	pauseGap       = timing.Answer          // a longer gap between ticks: we were paused
 	watchedPeers   = 3                      // each node watches the next ones by ID
 	dialGap        = 300 * time.Millisecond // between starts of dials of one peer
 	silentGap      = 500 * time.Millisecond // after a silent dial
@@ -22,21 +22,17 @@ const (
 	refusalProof   = 3
 	silenceLimit   = 10 * time.Second // silence that proves a death, if others agree; at least the hold-down
 	silenceDials   = 5
-	guardMin       = 15 * time.Second // how long we suspect ourselves
-	guardJitter    = 15 * time.Second
-	rejoinEvery    = 5 * time.Second // +-20 %
-	aloneEvery     = time.Second     // the same while nobody is known and there are seeds
-	seedsEvery     = 6               // rejoin turns between looks at the seeds when all is well
-	deadRedial     = 2 * time.Second // a dead peer that memberlist calls alive
-	rememberFor    = time.Hour       // how long the rejoin loop tries a lost peer
+	guardMin       = 15 * time.Second // how long we suspect ourselves, and at random up to as long again
+	rejoinEvery    = 5 * time.Second  // +-20 %
+	seedsEvery     = 6                // rejoin turns between looks at the seeds when all is well
+	deadRedial     = 2 * time.Second  // a dead peer that memberlist calls alive
+	rememberFor    = time.Hour        // how long the rejoin loop tries a lost peer
 	maxRemembered  = 256
-	maxDials       = 32 // own dials in flight
-	hintEvery      = 900 * time.Millisecond
+	maxDials       = 32            // own dials in flight
+	hintEvery      = timing.Nested // so each silent dial sends one
 	maxHintTargets = 8
 	rttRefresh     = 5 * time.Second
-	troubleWindow  = 10 * time.Second // requests that failed in it count
-	troubleLimit   = 3                // so many, spread over troubleSpread, make a peer failing
-	troubleSpread  = time.Second
+	troubleLimit   = 3 // so many, spread over timing.Answer within a timing.Spell, make a peer failing
 )
 
 // detector decides which peers are alive. It is a pure state machine: step takes an event
@@ -118,10 +114,12 @@ type peer struct {
 	slowness   time.Duration // of its last answer, if that was late
 	starved    time.Duration // the part of its present silence in which this node did not run
 
+	patient atomic.Int32 // its dials that wait for a late answer; they count themselves, and the detector never looks
+
 	degraded bool          // by its own report
 	level    feature.Level // see Peer
 	failing  bool          // requests to it fail, whatever its heartbeats say
-	troubles []time.Time   // such failures, at most troubleLimit, within troubleWindow
+	troubles []time.Time   // such failures, at most troubleLimit, within timing.Spell
 }
 
 func newDetector(self topology.Member, hold time.Duration, seeds bool, seed uint64, now time.Time) *detector {
@@ -500,7 +498,7 @@ func (p *detector) trustsSilence(now time.Time) bool {
 	if p.guard == guardOff {
 		if n := p.silentPeers(); n >= p.massLimit() {
 			p.guard, p.dirty = guardHolding, true
-			p.guardUntil = now.Add(guardMin + time.Duration(p.rng.Float64()*float64(guardJitter)))
+			p.guardUntil = now.Add(guardMin + time.Duration(p.rng.Float64()*float64(guardMin)))
 			p.act(action{kind: actGuardOn, text: fmt.Sprintf("%d of %d peers are silent", n, p.members)})
 		}
 	}

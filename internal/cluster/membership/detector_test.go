@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -157,7 +158,7 @@ func label(m topology.Member) string {
 // until runs ticks and ends dials up to a time.
 func (s *script) until(at time.Duration) {
 	for s.now < at {
-		next := min(at, (s.now/tickEvery+1)*tickEvery)
+		next := min(at, (s.now/timing.Tick+1)*timing.Tick)
 		i := -1
 		for j, f := range s.flying {
 			if f.at < next && (i < 0 || f.at < s.flying[i].at) {
@@ -172,7 +173,7 @@ func (s *script) until(at time.Duration) {
 			continue
 		}
 		s.now = next
-		if s.now%tickEvery == 0 {
+		if s.now%timing.Tick == 0 {
 			s.step(event{kind: evTick})
 		}
 	}
@@ -229,7 +230,7 @@ func (s *script) line(l scriptLine) {
 	}
 	switch l.words[0] {
 	case "sleep":
-		s.now += duration(s.t, l.words[1]) / tickEvery * tickEvery
+		s.now += duration(s.t, l.words[1]) / timing.Tick * timing.Tick
 		s.flying = nil
 		for _, q := range s.p.peers { // their dials time out with us asleep
 			if q.dialing {
@@ -322,7 +323,7 @@ func TestOneWatcherSteersForTheFullSecond(t *testing.T) {
 		p.watches, p.onTheSecond = []*peer{q}, true
 		for range 3 {
 			next := p.nextWatch(now, q)
-			if (next.Sub(now) - watchEvery).Abs() > watchEvery/4 {
+			if (next.Sub(now) - timing.Beat).Abs() > timing.Beat/4 {
 				t.Fatalf("after %v comes %v", now, next)
 			}
 			now = next

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -21,7 +22,7 @@ var drainOrder = []eventKind{evSelf, evJoin, evDial, evLate, evAck, evProbeFaile
 // it under memberlist's locks. An event replaces an earlier one with the same topic, so
 // a burst about a few nodes cannot crowd out the others.
 type inbox struct {
-	wake chan struct{} // capacity 1: there is something to drain
+	wake await.Signal // there is something to drain
 
 	mu      sync.Mutex
 	queues  map[eventKind][]event
@@ -36,7 +37,7 @@ type topic struct {
 }
 
 func newInbox() *inbox {
-	return &inbox{wake: make(chan struct{}, 1), queues: map[eventKind][]event{}, index: map[topic]int{}}
+	return &inbox{wake: await.NewSignal(), queues: map[eventKind][]event{}, index: map[topic]int{}}
 }
 
 func (in *inbox) put(ev event) {
@@ -44,7 +45,7 @@ func (in *inbox) put(ev event) {
 	if ev.kind == evJoin || ev.kind == evUpdate || ev.kind == evLeave {
 		t.kind, limit = evJoin, maxNews
 	}
-	defer signal(in.wake)
+	defer in.wake.Notify()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	queue := in.queues[t.kind]

@@ -9,14 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 const (
-	contactTimeout  = 5 * time.Second
 	maxContacts     = 8                      // at a time
-	stragglerWait   = 500 * time.Millisecond // for the other seeds, once one is joined
 	secondLookAfter = 300 * time.Millisecond // between the two exchanges of a rejoin
 )
 
@@ -55,7 +54,7 @@ func (m *Membership) Join(ctx context.Context) (int, error) {
 		m.t.deaf.Store(false)
 		r.err = m.exchange(ctx, r.gossip)
 		if r.err == nil {
-			enough.Reset(stragglerWait)
+			enough.Reset(timing.Slow) // for the other seeds
 		}
 	})
 	reached, failed := 0, &seedsError{}
@@ -133,7 +132,7 @@ func (m *Membership) contact(ctx context.Context, seeds []string, found func(*se
 			r.err = ctx.Err()
 			continue
 		}
-		// Ends with Contact, within DialPatience, and found; waited for below.
+		// Ends with Contact, within timing.Patience, and found; waited for below.
 		wg.Go(func() {
 			defer func() { <-slots }()
 			r.gossip, r.id, r.err = m.contactSeed(ctx, seed)
@@ -153,10 +152,10 @@ func (m *Membership) contact(ctx context.Context, seeds []string, found func(*se
 // contactSeed waits longer for a seed that has accepted the connection. When dozens of nodes start together it is slow,
 // and a new attempt would begin at the end of its queue.
 func (m *Membership) contactSeed(ctx context.Context, seed string) (gossip string, id topology.NodeID, err error) {
-	ctx, cancel := context.WithTimeout(ctx, DialPatience)
+	ctx, cancel := context.WithTimeout(ctx, timing.Patience)
 	defer cancel()
 
-	silent := time.AfterFunc(contactTimeout, cancel)
+	silent := time.AfterFunc(timing.Call, cancel)
 	defer silent.Stop()
 
 	return m.o.Prober.Contact(OnAccepted(ctx, func() { silent.Stop() }), seed)

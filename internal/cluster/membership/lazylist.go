@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
@@ -50,9 +51,9 @@ func (l *lazyList) toRound() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.list == nil {
-		return gossipEvery
+		return timing.Tick
 	}
-	return gossipEvery - time.Since(l.started)%gossipEvery
+	return timing.Tick - time.Since(l.started)%timing.Tick
 }
 
 // shutdown ends memberlist and its transport for good.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -89,7 +90,8 @@ type action struct {
 	member  topology.Member
 	targets []topology.Member
 	text    string
-	dead    bool // of actDial: the peer is, so others may vouch for it
+	dead    bool          // of actDial: the peer is, so others may vouch for it
+	patient *atomic.Int32 // of actDial: see peer
 }
 
 // delegate receives memberlist's callbacks. Most of them run under its locks,
@@ -156,7 +158,7 @@ func (d *delegate) news(kind eventKind, n *memberlist.Node) {
 // of no peer it ticks only once a second. It ends at Close.
 func (m *Membership) run() {
 	m.detector.onTheSecond = m.o.OnTheSecond
-	tick := time.NewTicker(tickEvery)
+	tick := time.NewTicker(timing.Tick)
 	defer tick.Stop()
 	for alone := false; ; m.publish() {
 		ticked := false
@@ -175,13 +177,14 @@ func (m *Membership) run() {
 		}
 		m.turn()
 		if ticked {
+			m.o.Lag.Note(m.o.Now().Sub(m.detector.lastTick) - timing.Tick)
 			m.step(event{kind: evTick})
 		}
 		if m.o.OnTheSecond && (ticked || alone) {
-			wait := aloneEvery - time.Duration(m.o.Now().UnixNano())%aloneEvery
+			wait := timing.Beat - time.Duration(m.o.Now().UnixNano())%timing.Beat
 			alone = len(m.detector.peers) == 0
 			if !alone {
-				wait = min(wait, tickEvery, m.list.toRound())
+				wait = min(wait, timing.Tick, m.list.toRound())
 			}
 			tick.Reset(wait)
 		}
@@ -229,7 +232,7 @@ func (m *Membership) do(actions []action) {
 		peer := slog.Group("peer", "id", a.member.ID.String()[:8], "addr", a.member.Addr())
 		switch a.kind {
 		case actDial:
-			m.wg.Go(func() { m.dial(a.name, a.member, a.dead) })
+			m.wg.Go(func() { m.dial(a) })
 		case actHint:
 			m.background(m.hints, func() { m.hint(a.name, a.targets) })
 		case actPing:
@@ -285,7 +288,7 @@ func (m *Membership) publish() {
 	}
 	m.flags.Store(&flags)
 	if notify {
-		signal(m.changed)
+		m.changed.Notify()
 	}
 }
 

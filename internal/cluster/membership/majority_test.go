@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
 func withTakeover(o *Options) { o.TakeoverAfter = 5 * time.Second }
@@ -25,7 +27,7 @@ func (c *cluster) awaitVerdicts(first int) time.Duration {
 	told := make([]bool, first)
 
 	for missing := true; missing && c.now()-began < time.Minute; {
-		c.wait(tickEvery)
+		c.wait(timing.Tick)
 		missing = false
 		for by := first; by < len(c.nodes); by++ {
 			for i, p := range c.nodes[ipOfNode(by)].Snapshot().Members[:first] {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
 // A model of how news spread, for clusters that are too large to be simulated with
@@ -18,7 +20,7 @@ import (
 const modelDelay = 200 * time.Microsecond
 
 // spread is gossip of one piece of news, known to the first of n nodes: each node
-// that has it tells three others every gossipEvery, until it has told it
+// that has it tells three others every timing.Tick, until it has told it
 // RetransmitMult x ceil(log10(n+1)) times. It returns when each node has it, sorted;
 // those that gossip misses wait for the next full exchange.
 func spread(rng *rand.Rand, n, first int) []time.Duration {
@@ -26,12 +28,12 @@ func spread(rng *rand.Rand, n, first int) []time.Duration {
 	limit := mult * int(math.Ceil(math.Log10(float64(n+1))))
 	has, left, phase := make([]time.Duration, n), make([]int, n), make([]time.Duration, n)
 	for i := range has {
-		has[i], phase[i] = time.Hour, time.Duration(rng.Int64N(int64(gossipEvery)))
+		has[i], phase[i] = time.Hour, time.Duration(rng.Int64N(int64(timing.Tick)))
 		if i < first {
 			has[i], left[i] = 0, limit
 		}
 	}
-	for turn := time.Duration(0); turn < 20*time.Second; turn += gossipEvery {
+	for turn := time.Duration(0); turn < 20*time.Second; turn += timing.Tick {
 		busy := false
 		for i := range has {
 			at := turn + phase[i]
@@ -102,7 +104,7 @@ func (c *crash) watch(who int, now time.Duration) {
 		}
 		found++
 		if c.dead[the] && c.dials[who][the] == 0 {
-			heap.Push(&c.queue, plannedDial{now + time.Duration(c.rng.Float64()*float64(watchEvery)), who, the, true})
+			heap.Push(&c.queue, plannedDial{now + time.Duration(c.rng.Float64()*float64(timing.Beat)), who, the, true})
 		}
 	}
 }

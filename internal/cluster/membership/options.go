@@ -13,16 +13,15 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 const (
-	resolveTimeout = 5 * time.Second // of one DNS lookup
-	streamTimeout  = 3 * time.Second // of memberlist's TCP exchanges
-	pushPullEvery  = 15 * time.Second
-	toTheDead      = 30 * time.Second // memberlist goes on gossiping to the dead
-	gossipEvery    = 100 * time.Millisecond
+	streamTimeout = 3 * time.Second // of memberlist's TCP exchanges
+	pushPullEvery = 15 * time.Second
+	toTheDead     = 30 * time.Second // memberlist goes on gossiping to the dead
 )
 
 // Options configure Start. Zero values mean the defaults given.
@@ -69,6 +68,8 @@ type Options struct {
 	// Congested tells whether many members answer slowly, and the one at an address may be among them. Its dial then
 	// waits longer. nil: never.
 	Congested func(addr string) bool
+	// Lag is told how late each tick is; may be nil.
+	Lag *timing.Peak
 	// OnChange gets the latest snapshot after one or more changes, but not the one at
 	// Start. It has a goroutine of its own and may block; Close waits for it.
 	OnChange func(Snapshot)
@@ -100,6 +101,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Keyring = cmp.Or(o.Keyring, NewKeyring())
+	o.Lag = cmp.Or(o.Lag, new(timing.Peak))
 	o.Seed = cmp.Or(o.Seed, o.Self.Boot)
 	var faults []error
 	add := func(format string, args ...any) {
@@ -132,7 +134,7 @@ func (o Options) withDefaults() (Options, error) {
 }
 
 // dialTimeout bounds one own dial.
-func (o *Options) dialTimeout() time.Duration { return max(time.Second, 2*o.ProbeTimeout) }
+func (o *Options) dialTimeout() time.Duration { return max(timing.Answer, 2*o.ProbeTimeout) }
 
 // config is what memberlist gets, except for the keys: see lazyList.start.
 func (o *Options) config(d *delegate, t *transport, logger *log.Logger) *memberlist.Config {
@@ -158,7 +160,7 @@ func (o *Options) config(d *delegate, t *transport, logger *log.Logger) *memberl
 	c.RetransmitMult = 8
 	// A joining node serves nothing until everybody has heard of it, which takes several
 	// rounds in a large cluster. A round without news sends nothing.
-	c.GossipInterval = gossipEvery
+	c.GossipInterval = timing.Tick
 	c.EnableCompression = false // packets are small: it costs time and gains nothing
 	c.TCPTimeout = streamTimeout
 	c.PushPullInterval = pushPullEvery

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
@@ -21,11 +22,10 @@ import (
 
 const (
 	updateTimeout = time.Millisecond // the broadcast goes on after it
-	leaveTimeout  = 5 * time.Second  // without a deadline in the context
 	// How long Leave spreads its last entry, and then memberlist's leave message.
 	// Twenty rounds of gossip reach everybody, see `make sim-scale`.
-	entrySpread = 20 * gossipEvery
-	leaveSpread = 10 * gossipEvery
+	entrySpread = 20 * timing.Tick
+	leaveSpread = 10 * timing.Tick
 	maxRejoins  = 4 // push/pulls and seed rounds at a time
 )
 
@@ -50,12 +50,11 @@ type Membership struct {
 	snapshot               atomic.Pointer[Snapshot]
 	// flags has one flag per peer for Heard; replaced by run as a whole.
 	flags    atomic.Pointer[map[topology.NodeID]*atomic.Bool]
-	changed  chan struct{} // capacity 1: OnChange is due
-	announce chan struct{} // capacity 1: metadata are to be announced
+	changed  await.Signal  // OnChange is due
+	announce await.Signal  // metadata are to be announced
 	rejoins  chan struct{} // semaphore, maxRejoins
 	hints    chan struct{} // semaphore, maxDials
 	warned   atomic.Int64  // when warnRefusals last logged, in Unix ns
-	patient  patientDials
 
 	mu       sync.Mutex
 	self     topology.Member
@@ -112,11 +111,10 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 	m := &Membership{
 		o: o, log: o.Logger, t: t, in: newInbox(),
 		gossip:   (&memberlist.Node{Addr: ip, Port: uint16(port)}).Address(),
-		changed:  make(chan struct{}, 1),
-		announce: make(chan struct{}, 1),
+		changed:  await.NewSignal(),
+		announce: await.NewSignal(),
 		rejoins:  make(chan struct{}, maxRejoins),
 		hints:    make(chan struct{}, maxDials),
-		patient:  patientDials{count: map[string]int{}},
 	}
 	m.d = &delegate{self: nodeName(o.Self.ID, o.Self.Boot), in: m.in}
 	if err := m.setSelf(o.Self); err != nil {
@@ -203,7 +201,7 @@ func (m *Membership) Update(self topology.Member) error {
 	}
 	m.t.deaf.Store(false)
 	m.in.put(event{kind: evSelf, member: m.self})
-	signal(m.announce)
+	m.announce.Notify()
 	return nil
 }
 
@@ -220,30 +218,18 @@ func (m *Membership) SetDegraded(on bool) {
 		m.log.Error("own entry", "error", err)
 	}
 	m.in.put(event{kind: evDegraded, degraded: on})
-	signal(m.announce)
+	m.announce.Notify()
 }
 
 // Failed reports a request to id that was sent and got no answer. Several of them mark the
 // peer as Failing and have it dialled every second. Unknown IDs are ignored.
 func (m *Membership) Failed(id topology.NodeID) { m.in.put(event{kind: evTrouble, id: id}) }
 
-func signal(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default: // one is pending already
-	}
-}
-
 // onSignal starts a goroutine that calls f after each signal, until Close.
-func (m *Membership) onSignal(ch chan struct{}, f func()) {
+func (m *Membership) onSignal(s await.Signal, f func()) {
 	m.wg.Go(func() {
-		for {
-			select {
-			case <-ch:
-				f()
-			case <-m.ctx.Done():
-				return
-			}
+		for await.Receive(m.ctx, s) {
+			f()
 		}
 	})
 }
@@ -277,7 +263,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	m.in.put(event{kind: evSelf, member: m.self})
 	m.mu.Unlock()
 
-	budget := leaveTimeout
+	budget := timing.Call
 	if at, ok := ctx.Deadline(); ok {
 		budget = max(time.Millisecond, time.Until(at))
 	}

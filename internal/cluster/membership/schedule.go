@@ -3,13 +3,11 @@ package membership
 import (
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // When the detector dials, hints and rejoins.
-
-// rejoinGapEach is the least time between two rejoins of one peer, for each member of a large cluster.
-const rejoinGapEach = 200 * time.Millisecond
 
 // dialSoon plans a dial of q as early as dialGap allows.
 func (p *detector) dialSoon(now time.Time, q *peer) {
@@ -53,19 +51,19 @@ func (p *detector) dialIfDue(now time.Time, q *peer) {
 	}
 	q.dialing, q.forced, q.lastStart, q.nextDial = true, false, now, time.Time{}
 	p.dials++
-	p.act(action{kind: actDial, name: q.name, member: q.member, dead: q.dead && !q.gone && p.current[q.member.ID] == q})
+	p.act(action{kind: actDial, name: q.name, member: q.member, patient: &q.patient, dead: q.dead && !q.gone && p.current[q.member.ID] == q})
 }
 
 // watchGap is how long a silence may go unnoticed. That adds to TakeoverAfter, and protects nobody.
 func (p *detector) watchGap() time.Duration {
 	if p.votes() {
-		return watchEvery * 2 / 5
+		return timing.Beat * 2 / 5
 	}
 
-	return watchEvery
+	return timing.Beat
 }
 
-// nextWatch is when a healthy peer is dialled again: after watchEvery, give or take a quarter. With
+// nextWatch is when a healthy peer is dialled again: after timing.Beat, give or take a quarter. With
 // Options.OnTheSecond one watcher of each peer steers for the full second. The others stay at
 // random times, so that a death is noticed no later.
 func (p *detector) nextWatch(now time.Time, q *peer) time.Time {
@@ -73,9 +71,9 @@ func (p *detector) nextWatch(now time.Time, q *peer) time.Time {
 		return q.lastGood.Add(p.watchGap())
 	}
 
-	wait := p.jitter(watchEvery, 0.25)
+	wait := p.jitter(timing.Beat, 0.25)
 	if p.onTheSecond && len(p.watches) > 0 && p.watches[0] == q {
-		wait = max(now.Add(watchEvery*5/4).Truncate(time.Second).Sub(now), watchEvery*3/4)
+		wait = max(now.Add(timing.Beat*5/4).Truncate(time.Second).Sub(now), timing.Beat*3/4)
 	}
 	return now.Add(wait)
 }
@@ -136,7 +134,7 @@ func (p *detector) heal(now time.Time) {
 
 func (p *detector) rejoin(now time.Time, q *peer) {
 	// All members do this for the same peer, which may be slow already.
-	if p.leaving || now.Sub(q.rejoinAt) < max(2*time.Second, min(time.Duration(p.members)*rejoinGapEach, silenceLimit)) {
+	if p.leaving || now.Sub(q.rejoinAt) < max(2*time.Second, min(time.Duration(p.members)*timing.PerMember, silenceLimit)) {
 		return
 	}
 	q.rejoinAt = now
@@ -147,7 +145,7 @@ func (p *detector) rejoin(now time.Time, q *peer) {
 // so that nodes which started at the same moment soon meet.
 func (p *detector) rejoinGap() time.Duration {
 	if p.seeds && len(p.peers) == 0 {
-		return p.jitter(aloneEvery, 0.2)
+		return p.jitter(timing.Beat, 0.2)
 	}
 	return p.jitter(rejoinEvery, 0.2)
 }

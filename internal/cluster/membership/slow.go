@@ -1,12 +1,13 @@
 package membership
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
+)
 
 // Slow is not dead. Silence has to last longer if the peer was slow before it, or if this node is
 // starved meanwhile. Neither delays a verdict by refusals.
-
-// starvedGap is the longest gap between two ticks that a node with enough CPU has.
-const starvedGap = 250 * time.Millisecond
 
 // answeredLate handles the answer to a dial that has already counted as silent.
 func (p *detector) answeredLate(now time.Time, ev event) {
@@ -31,8 +32,8 @@ func (p *detector) discountStarvation(gap time.Duration) {
 	for _, q := range p.order {
 		if q.fails == 0 && !q.gone {
 			q.starved = 0
-		} else if gap > starvedGap {
-			q.starved += gap - starvedGap
+		} else if gap > timing.Stall {
+			q.starved += gap - timing.Stall
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -81,13 +82,13 @@ func TestStarvedNodeTrustedItsVerdicts(t *testing.T) {
 		s.outcome["B"] = result
 
 		for !s.deaths["B"] && s.now < time.Minute {
-			s.now += gap - tickEvery
-			s.until(s.now + tickEvery)
+			s.now += gap - timing.Tick
+			s.until(s.now + timing.Tick)
 		}
 		return s.now
 	}
 
-	usual := verdictAfter(tickEvery, dialSilent)
+	usual := verdictAfter(timing.Tick, dialSilent)
 	if starved := verdictAfter(800*time.Millisecond, dialSilent); starved < 2*usual || starved > 4*usual {
 		t.Errorf("silence convicts after %s, and after %s on a starved node", usual, starved)
 	}

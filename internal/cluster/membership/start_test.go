@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -273,7 +274,7 @@ func realSockets(t *testing.T, tcpOnly bool) {
 		m, err := Start(Options{
 			Self: topology.Member{ID: idOf(i), Boot: 1, State: topology.Active, Weight: 1, Port: uint16(ln.Addr().(*net.TCPAddr).Port)},
 			Bind: "127.0.0.1:0", Cluster: "real", Keyring: NewKeyring("s"), Prober: p, Discovery: seeds, TCPOnly: tcpOnly,
-			OnChange: func(Snapshot) { signal(events) },
+			OnChange: func(Snapshot) { await.Signal(events).Notify() },
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
@@ -25,10 +26,8 @@ const (
 	packetBacklog = 256              // packets queued for one peer; further ones are dropped
 	packetConns   = 4 * MaxPeers     // incoming connections at a time; further ones are closed
 	senderIdle    = 30 * time.Second // a sender without packets ends
-	receiverIdle  = 90 * time.Second
-	firstByte     = 10 * time.Second
-	packetDial    = time.Second
-	packetWrite   = time.Second
+	receiverIdle  = 3 * senderIdle   // so it is the sender that closes
+	firstByte     = 2 * timing.Call
 )
 
 // tcpTransport is a memberlist.Transport for networks without UDP. Packets travel over
@@ -199,7 +198,7 @@ func (t *tcpTransport) send(addr string, queue chan []byte) {
 		defer t.mu.Unlock()
 		delete(t.queues, addr)
 	}()
-	conn, err := t.dial(addr, packetDial)
+	conn, err := t.dial(addr, timing.Answer)
 	if err != nil {
 		return
 	}
@@ -208,7 +207,7 @@ func (t *tcpTransport) send(addr string, queue chan []byte) {
 		for len(queue) > 0 && len(batch) < 32<<10 {
 			batch = append(batch, <-queue...)
 		}
-		_ = conn.SetWriteDeadline(time.Now().Add(packetWrite)) // if this fails, so does the write
+		_ = conn.SetWriteDeadline(time.Now().Add(timing.Answer)) // if this fails, so does the write
 		if _, err := conn.Write(batch); err != nil {
 			return
 		}

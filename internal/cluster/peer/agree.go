@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/acl"
@@ -55,7 +55,7 @@ func standingOf(c *respclient.Conn) standing {
 // secret that the seed uses, if it may.
 func (l *Conns) dialSeed(ctx context.Context, seed string) (*respclient.Conn, error) {
 	options := l.patient()
-	options.DialTimeout = membership.DialPatience // ctx ends sooner if the seed is silent
+	options.DialTimeout = timing.Patience // ctx ends sooner if the seed is silent
 	c, err := respclient.Dial(ctx, seed, options)
 	s := l.o.Secrets
 	if s.Configured() || l.o.View().Len() > 1 || err != nil && !errors.Is(err, errs.ErrAuth) {

@@ -11,35 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
-
-func TestCongestionNeedsManySlowMembersAndEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var c congestion
-		for i, step := range []struct {
-			member byte
-			took   time.Duration
-			want   bool
-		}{
-			{1, time.Second, false}, {1, time.Second, false}, {2, time.Second, false}, {3, time.Second, false},
-			{4, time.Second, true}, {5, 0, true}, {4, 0, false}, {5, time.Second, true},
-		} {
-			c.note(topology.NodeID{step.member}, time.Now().Add(-step.took))
-			if c.lasts() != step.want {
-				t.Errorf("step %d: congested is not %v", i, step.want)
-			}
-			if c.starves() != (i >= 2) {
-				t.Errorf("step %d: calls wait longer, or do not, whether or not a second member is slow", i)
-			}
-		}
-
-		<-time.After(congestedFor)
-		if c.lasts() || c.starves() {
-			t.Error("silence passes for congestion")
-		}
-	})
-}
 
 // Five probes begin a second apart, and each connection takes 6 s.
 func TestProbesKeptASlowMemberShakingHands(t *testing.T) {
@@ -53,7 +27,7 @@ func TestProbesKeptASlowMemberShakingHands(t *testing.T) {
 	}{
 		"slow":            {accepted: true, limit: 10 * time.Second, connections: 1},
 		"cut off":         {limit: 10 * time.Second, connections: 5},
-		"small cluster":   {accepted: true, limit: 3 * openingEach, connections: 5},
+		"small cluster":   {accepted: true, limit: 3 * timing.PerMember, connections: 5},
 		"other processes": {accepted: true, limit: 10 * time.Second, restarts: 1, connections: 5},
 		"failing":         {accepted: true, limit: 10 * time.Second, result: broken, connections: 5},
 	} {
@@ -112,38 +86,11 @@ func TestRealDialTellsThatItWasAccepted(t *testing.T) {
 	}
 }
 
-func TestCongestionHidesNoCutForLong(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var c congestion
-		member := topology.NodeID{1}
-		timesOut := func() (excused bool) {
-			began := time.Now()
-			<-time.After(laneWait)
-
-			return c.excuses(member, began)
-		}
-
-		for range congestedPatience/laneWait - 1 {
-			if !timesOut() {
-				t.Error("a short silence passes for a cut")
-			}
-		}
-		if timesOut() {
-			t.Error("a long one does not")
-		}
-
-		c.note(member, time.Now())
-		if !timesOut() {
-			t.Error("a silence has outlasted an answer")
-		}
-	})
-}
-
 func TestCongestionExcusedAMachineThatWasGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cut atomic.Bool
 		var dials atomic.Int32
-		k := knocks{latest: map[string]knock{}, dial: func(ctx context.Context, _ string) (net.Conn, error) {
+		k := knocks{lag: new(timing.Peak), latest: map[string]knock{}, dial: func(ctx context.Context, _ string) (net.Conn, error) {
 			dials.Add(1)
 			if cut.Load() {
 				<-ctx.Done()

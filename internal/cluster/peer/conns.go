@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -55,6 +56,7 @@ type Options struct {
 	View      func() *topology.View
 	Observer  func() Observer // returns nil until membership runs
 	OnContact func()          // any member has answered
+	Lag       *timing.Peak    // of this node
 	Logger    *slog.Logger
 
 	PlainDialer respclient.Dialer // Conn.Dialer without TLS; nil: that has none
@@ -72,21 +74,22 @@ type Conns struct {
 	// relays carry calls to one member through another. Such a call may wait, and must not hold
 	// up those to the member in the middle.
 	relays  [Lanes]*respclient.Peers
-	answers answers
+	speeds  *timing.Peers
 	detours detours
 	knocks  knocks
 
 	standing standingConns // of probes
 	openings openings      // likewise
 
-	adopted  atomic.Pointer[time.Time] // when this node last took a seed's secret over
-	timedOut atomic.Pointer[unreached] // the last result of Unreached that had to wait
+	congestedAt atomic.Pointer[time.Time] // when Congested last had a cause
+	adopted     atomic.Pointer[time.Time] // when this node last took a seed's secret over
+	timedOut    atomic.Pointer[unreached] // the last result of Unreached that had to wait
 }
 
 // Open makes the connections of a node that ends with ctx.
 func Open(ctx context.Context, o Options) (l *Conns, err error) {
-	l = &Conns{o: o, ctx: ctx, standing: standingConns{idle: map[topology.NodeID]probeConn{}}}
-	l.knocks = knocks{dial: o.PlainDialer, latest: map[string]knock{}}
+	l = &Conns{o: o, ctx: ctx, speeds: timing.NewPeers(), standing: standingConns{idle: map[topology.NodeID]probeConn{}}}
+	l.knocks = knocks{lag: o.Lag, dial: o.PlainDialer, latest: map[string]knock{}}
 	if o.PlainDialer == nil {
 		l.knocks.dial = o.Conn.Dialer
 	}
@@ -140,11 +143,12 @@ func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID,
 	began := time.Now()
 	v, err := l.lanes[lane].Do(ctx, addr, command)
 	if err == nil {
-		l.answers.note(to, began)
-		l.knocks.forget(addr)
+		shows := timing.Reach
 		if lane != Probes { // its answers take long during a cut
-			l.answers.congestion.note(to, began)
+			shows |= timing.Load
 		}
+		l.speeds.Note(to, time.Since(began), shows)
+		l.knocks.forget(addr)
 	} else if errors.Is(err, errs.ErrTimeout) && l.onlySlow(to, addr, began) {
 		return v, err
 	}
@@ -188,7 +192,7 @@ func (l *Conns) Report(ctx context.Context, id topology.NodeID, err error) {
 // Prune closes the connections to former members once they are many: nodes come and go at ever new
 // addresses, and a lane has limited room.
 func (l *Conns) Prune() {
-	l.answers.prune()
+	l.speeds.Prune()
 	v := l.o.View()
 	l.standing.prune(v)
 	for _, lane := range slices.Concat(l.lanes[:], l.relays[:]) {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -14,12 +15,10 @@ import (
 // once, tells a slow member from one that is cut off or has lost its machine, and costs no handshake.
 
 const (
-	// knockWait is how long a knock waits. It is a little less than a probe does, whose next look then has the result.
-	knockWait = 900 * time.Millisecond
 	// knockEvery is the least time between two knocks at one address.
-	knockEvery = 3 * time.Second
+	knockEvery = 3 * timing.Beat
 	// knockLife is how long a result counts.
-	knockLife = 15 * time.Second
+	knockLife = 5 * knockEvery
 )
 
 type knock struct {
@@ -30,6 +29,7 @@ type knock struct {
 // knocks has the latest one at each address.
 type knocks struct {
 	dial respclient.Dialer // without TLS; nil: TCP
+	lag  *timing.Peak
 
 	mu     sync.Mutex
 	latest map[string]knock
@@ -47,7 +47,7 @@ func (k *knocks) accepted(ctx context.Context, addr string) bool {
 	last := k.latest[addr]
 	if time.Since(last.at) >= knockEvery && !k.closed {
 		k.latest[addr] = knock{time.Now(), last.failedAt}
-		k.wg.Go(func() { k.knock(ctx, addr) }) // ends within knockWait
+		k.wg.Go(func() { k.knock(ctx, addr) }) // ends within timing.Nested
 	}
 
 	return time.Since(last.failedAt) > knockLife
@@ -55,18 +55,18 @@ func (k *knocks) accepted(ctx context.Context, addr string) bool {
 
 func (k *knocks) knock(ctx context.Context, addr string) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, knockWait)
+	ctx, cancel := context.WithTimeout(ctx, timing.Nested)
 	defer cancel()
 
-	c, err := k.connect(ctx, addr)
-	if err == nil {
-		c.Close()
-	} else if time.Since(began) > knockWait+knockWait/2 { // it was this node that did not run
-		return
-	}
-
 	result := knock{at: began}
-	if err != nil {
+	c, err := k.connect(ctx, addr)
+	k.lag.Note(time.Since(began) - timing.Nested) // after a stall, this goroutine may be the first to run
+	switch {
+	case err == nil:
+		c.Close()
+	case k.lag.Within(time.Since(began)) > timing.Nested/2: // it was this node that did not run
+		return
+	default:
 		result.failedAt = began
 	}
 

@@ -13,9 +13,6 @@ import (
 // handshakes alone would keep it slow. So while the member's machine has accepted a probe's connection, later
 // probes wait for that one. Across a cut nothing is accepted, and each probe tries anew.
 
-// openingEach is how long they wait, for each member. All together then open five connections a second.
-const openingEach = 200 * time.Millisecond
-
 // opening is a probe on a new connection.
 type opening struct {
 	boot  uint64

@@ -2,10 +2,9 @@ package peer
 
 import (
 	"context"
-	"maps"
-	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -15,90 +14,75 @@ import (
 
 // A member that does not answer is cut off or slow. A cut calls for a new connection or a relay, but those
 // make a slow cluster slower. This file tells the two apart by how other answers arrive.
+//
+// When dozens of nodes are short of CPU, timeouts feed themselves: each one throws a handshake away, and brings a new
+// connection, a probe and a relay. So a node that gets slow answers from many members waits longer for all of them,
+// as long as their machines are there (knock.go).
 
 const (
-	// laneWait is how long a lane waits for a handshake or a reply, even if the caller has left. With much more,
-	// TCP's growing pauses would delay the first call after a cut.
-	laneWait = 5 * time.Second
-	// minPatience and maxPatience bound the silence after which a member counts as cut off.
-	minPatience = time.Second
-	maxPatience = 4 * time.Second
-	// patienceFactor is that silence over the slowest answer of the last slowFor.
-	patienceFactor = 4
-	slowFor        = 5 * time.Second
+	// congestedMembers is how many slow members make a cluster congested.
+	congestedMembers = 4
+	// startingCrowd is how many must start together for the same. A cluster that is no larger is never congested.
+	startingCrowd = 8
 )
 
 // patient returns the options of a connection that outlasts a slow answer.
 func (l *Conns) patient() respclient.Options {
 	o := l.o.Conn
-	o.DialTimeout = laneWait
-	o.StallAfter = laneWait
+	o.DialTimeout = timing.Call
+	o.StallAfter = timing.Call
 	o.Congested = l.callsAreSlow
 
 	return o
 }
 
-// answers remembers how direct calls were answered.
-type answers struct {
-	congestion congestion
-
-	mu        sync.Mutex
-	last      map[topology.NodeID]time.Time
-	slowest   time.Duration
-	slowestAt time.Time
-}
-
-// note takes the answer to a call that began at a time.
-func (a *answers) note(from topology.NodeID, began time.Time) {
-	now := time.Now()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-
-	if a.last == nil {
-		a.last = map[topology.NodeID]time.Time{}
-	}
-	a.last[from] = now
-
-	if took := now.Sub(began); took > a.slowest || now.Sub(a.slowestAt) > slowFor {
-		a.slowest = took
-		a.slowestAt = now
-	}
-}
-
-// prune forgets the answers that are older than any call.
-func (a *answers) prune() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-
-	maps.DeleteFunc(a.last, func(_ topology.NodeID, at time.Time) bool { return time.Since(at) > time.Minute })
-}
-
-func (a *answers) heardSince(from topology.NodeID, since time.Time) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-
-	return a.last[from].After(since)
-}
-
-func (a *answers) patience() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-
-	if time.Since(a.slowestAt) > 2*slowFor { // no answer has taken its place
-		return minPatience
-	}
-
-	return min(max(patienceFactor*a.slowest, minPatience), maxPatience)
-}
-
-// onlySlow is Conns.onlySlow unless calls are slow.
-func (a *answers) onlySlow(to topology.NodeID, began time.Time) bool {
-	if time.Since(began) >= laneWait { // a firewall may pass old connections, and drop new ones
+// Congested tells whether many members answer slowly, or are about to because a crowd is starting.
+func (l *Conns) Congested() bool {
+	v := l.o.View()
+	if v.Len() <= startingCrowd {
 		return false
 	}
-	patience := a.patience()
 
-	return a.heardSince(to, began) || (patience > minPatience && time.Since(began) < patience)
+	starting := 0
+	for i := range v.Len() {
+		if v.Member(i).State == topology.Joining {
+			starting++
+		}
+	}
+	if slow, _ := l.speeds.Slowness(); slow >= congestedMembers || starting >= startingCrowd {
+		l.congestedAt.Store(new(time.Now()))
+	}
+
+	// It outlasts its cause: the last member to recover is the one that all the others are waiting for.
+	at := l.congestedAt.Load()
+
+	return at != nil && time.Since(*at) < timing.Patience
+}
+
+// MayBeCongested tells whether congestion can explain the silence of the member at an address. It does not block.
+func (l *Conns) MayBeCongested(addr string) bool {
+	return l.Congested() && l.knocks.accepted(l.ctx, addr)
+}
+
+// callsAreSlow tells whether a call may take seconds, also in a small cluster. Calls then wait longer, but probes do not.
+func (l *Conns) callsAreSlow() bool {
+	_, starved := l.speeds.Slowness()
+
+	return starved || l.Congested()
+}
+
+// onlySlow tells whether slowness explains the timeout of a call that began at a time.
+func (l *Conns) onlySlow(to topology.NodeID, addr string, began time.Time) bool {
+	// The limit allows for a patient handshake and one call.
+	if l.callsAreSlow() && l.knocks.accepted(l.ctx, addr) && l.speeds.Overdue(to, began) < timing.Patience+timing.Call {
+		return true
+	}
+
+	// Other answers excuse only so much, since a firewall may pass old connections and drop new ones.
+	waited := time.Since(began)
+	timeout := l.speeds.Timeout()
+
+	return waited < timing.Call && (l.speeds.HeardSince(to, began) || (timeout > timing.Answer && waited < timeout))
 }
 
 // Insist is CallAt for a command that may arrive twice, and has a distant deadline. If the member is silent
@@ -113,7 +97,7 @@ func (l *Conns) Insist(ctx context.Context, lane Lane, to topology.NodeID, addr 
 
 	began := time.Now()
 	relayed := make(chan resp.Value, 1)
-	overdue := time.AfterFunc(l.answers.patience(), func() { // ends with ctx
+	overdue := time.AfterFunc(l.speeds.Timeout(), func() { // ends with ctx
 		defer close(relayed)
 		if v, ok := l.goAround(ctx, lane, to, addr, command, began); ok {
 			relayed <- v
@@ -138,7 +122,7 @@ func (l *Conns) Insist(ctx context.Context, lane Lane, to topology.NodeID, addr 
 func (l *Conns) goAround(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte, since time.Time) (resp.Value, bool) {
 	for ctx.Err() == nil {
 		now := time.Now()
-		if l.answers.heardSince(to, since) {
+		if l.speeds.HeardSince(to, since) {
 			since = now
 		} else if !l.onlySlow(to, addr, since) && l.middleFor(to) == "" {
 			l.Report(ctx, to, errs.ErrTimeout)
@@ -150,7 +134,7 @@ func (l *Conns) goAround(ctx context.Context, lane Lane, to topology.NodeID, add
 				return v, true
 			}
 		}
-		await.Sleep(ctx, minPatience-time.Since(now))
+		await.Sleep(ctx, timing.Answer-time.Since(now))
 	}
 
 	return resp.Value{}, false

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -29,7 +30,7 @@ func (l *Conns) Probe(ctx context.Context, m topology.Member) error {
 	began := time.Now()
 	err := l.probe(ctx, m)
 	if err == nil {
-		l.answers.congestion.note(m.ID, began)
+		l.speeds.Note(m.ID, time.Since(began), timing.Load)
 		l.knocks.forget(m.Addr())
 	}
 
@@ -55,7 +56,7 @@ func (l *Conns) probe(ctx context.Context, m topology.Member) error {
 		return ctx.Err()
 	}
 
-	return l.openings.share(ctx, m, time.Duration(l.o.View().Len())*openingEach, func(ctx context.Context) error {
+	return l.openings.share(ctx, m, time.Duration(l.o.View().Len())*timing.PerMember, func(ctx context.Context) error {
 		c, err := l.dialProbe(ctx, m)
 		if err == nil {
 			_, err = l.ping(ctx, c)
@@ -85,7 +86,7 @@ func (l *Conns) answersOnLane(ctx context.Context, m topology.Member) bool {
 // dialProbe opens a connection to this very incarnation of a member.
 func (l *Conns) dialProbe(ctx context.Context, m topology.Member) (probeConn, error) {
 	options := l.o.Conn
-	options.DialTimeout = membership.DialPatience
+	options.DialTimeout = timing.Patience
 	secrets := l.o.Secrets.Ring()
 	c, err := respclient.Dial(ctx, m.Addr(), options)
 	if err != nil {
@@ -171,10 +172,6 @@ func (l *Conns) LeadsHere(ctx context.Context, ip netip.Addr) bool {
 // View, so that the members of a cluster of up to 33 try every pair between them.
 const maxReached = 16
 
-// unreachedFor is how long a slow result of Unreached is given again. Questions that have queued up
-// behind it would otherwise each wait in turn, until this node seems to be the silent one.
-const unreachedFor = 100 * time.Millisecond
-
 // unreached is a result of Unreached. It is immutable.
 type unreached struct {
 	addrs []string
@@ -184,7 +181,9 @@ type unreached struct {
 // Unreached lists members that do not answer this node right now. Gossip does not
 // show them, since it asks third members too.
 func (l *Conns) Unreached(within time.Duration) []string {
-	if last := l.timedOut.Load(); last != nil && time.Since(last.at) < unreachedFor {
+	// A slow result is given again. Questions that have queued up behind it would otherwise each wait in turn,
+	// until this node seems to be the silent one.
+	if last := l.timedOut.Load(); last != nil && time.Since(last.at) < timing.Tick {
 		return last.addrs
 	}
 

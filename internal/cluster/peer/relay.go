@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
@@ -30,10 +31,6 @@ import (
 // sender's. Members trust each other in everything else, so this gives none a new power.
 
 const (
-	// relayWait is how long the member in the middle waits: its session holds up other relayed calls.
-	relayWait = 900 * time.Millisecond
-	// directEvery is how often the direct way is tried while calls are relayed.
-	directEvery = time.Second
 	// maxVouchers bounds the members that OthersReach asks.
 	maxVouchers = 7
 )
@@ -89,7 +86,7 @@ func (l *Conns) divert(to topology.NodeID, addr string) {
 	}
 	d.turn[to] = 0
 	d.wg.Go(func() { // ends when the member answers or is gone, or with the node
-		for !l.reaches(to, addr) && await.Sleep(l.ctx, directEvery) {
+		for !l.reaches(to, addr) && await.Sleep(l.ctx, timing.Beat) {
 		}
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -103,13 +100,13 @@ func (l *Conns) reaches(to topology.NodeID, addr string) bool {
 	if i, member := v.Index(to); !member || v.Member(i).Addr() != addr {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, laneWait)
+	ctx, cancel := context.WithTimeout(l.ctx, timing.Call)
 	defer cancel()
 
 	began := time.Now()
 	_, err := l.lanes[Control].Do(ctx, addr, resp.AppendCommandStrings(nil, "RC.PING"))
 	if err == nil {
-		l.answers.note(to, began)
+		l.speeds.Note(to, time.Since(began), timing.Reach)
 	}
 
 	return err == nil || errors.Is(err, errs.ErrClosed)
@@ -124,7 +121,7 @@ func (d *detours) close() {
 
 // callThrough relays a command. If that fails, the next one goes through another member.
 func (l *Conns) callThrough(ctx context.Context, lane Lane, middle string, to topology.NodeID, addr string, command []byte) (resp.Value, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.answers.patience())
+	ctx, cancel := context.WithTimeout(ctx, l.speeds.Timeout())
 	defer cancel()
 
 	v, err := l.relay(ctx, lane, middle, to, command)
@@ -194,7 +191,7 @@ func (l *Conns) Relayed(from topology.NodeID, args [][]byte, w *resp.Writer) (se
 	if Lane(lane) == Copies {
 		lane = uint64(passedCopies)
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, relayWait)
+	ctx, cancel := context.WithTimeout(l.ctx, timing.Nested) // this session holds up other relayed calls
 	defer cancel()
 	reply, err := l.lanes[lane].Do(ctx, v.Member(i).Addr(), resp.AppendCommand(nil, args...))
 	if err != nil {

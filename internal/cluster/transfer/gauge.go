@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"sync"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
 const (
 	// SlowRequest is the time from which Options.Requests counts a request as slow: it has waited for a
 	// lock, for memory or for a processor.
 	SlowRequest = 250 * time.Microsecond
-	// gaugeEvery is how often the requests are looked at while entries move.
-	gaugeEvery = 100 * time.Millisecond
 	// idleRate is below how many requests a second a node counts as idle.
 	idleRate = 20
 	// slowPart is the part of the requests that may be slow, on top of twice that of peace.
@@ -93,11 +93,11 @@ func (t *Transfer) readGauge() {
 	g := &t.gauge
 	g.mu.Lock()
 	passed := time.Since(g.read)
-	if passed >= gaugeEvery {
+	if passed >= timing.Tick {
 		g.read = time.Now()
 	}
 	g.mu.Unlock()
-	if passed < gaugeEvery {
+	if passed < timing.Tick {
 		return
 	}
 

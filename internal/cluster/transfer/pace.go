@@ -3,6 +3,7 @@ package transfer
 import (
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/congestion"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
@@ -150,7 +151,7 @@ func (p *pace) noteWait(wait time.Duration, bytes int) {
 		p.slow++
 	}
 
-	if time.Since(p.told) >= gaugeEvery {
+	if time.Since(p.told) >= timing.Tick {
 		p.throttle.note(float64(p.slow) > slowCalls*float64(p.calls))
 		p.told = time.Now()
 		p.calls = 0

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
 func TestPace(t *testing.T) {
@@ -84,7 +86,7 @@ func TestTheAllowanceFollowsRequestsAndDeadlines(t *testing.T) {
 			{tally{all: 100, slow: 20, pulls: 15}, allowance{share: 1}},
 		} {
 			for range 20 {
-				pass(gaugeEvery)
+				pass(timing.Tick)
 				sum.all += c.each.all
 				sum.slow += c.each.slow
 				g.figures.pulls.Add(c.each.pulls)

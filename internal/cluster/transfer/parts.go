@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -153,7 +154,7 @@ func (t *Transfer) finish(b begun) bool {
 	if !b.e.kept {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(t.ctx, tellTimeout)
+	ctx, cancel := context.WithTimeout(t.ctx, timing.Answer)
 	defer cancel()
 	_, _, err := b.w.callForEntries(ctx, "RC.HAVE", [][]byte{b.e.key})
 	return err == nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -23,9 +24,6 @@ const (
 	hotEach      = 16      // keys of every slot that RC.TAKEMANY brings before all others
 	batchTimeout = 5 * time.Second
 	retryMin     = 50 * time.Millisecond
-	retryMax     = time.Second
-	tellTimeout  = time.Second
-	tellEvery    = 100 * time.Millisecond // finished slots gather, since each word wakes all who watch the barrier
 	tellTries    = 12
 )
 
@@ -194,7 +192,8 @@ func (s *source) next() (work []*Window, done []handoff.Range, more bool) {
 	t := s.t
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s.done.Len() > 0 && (!s.hasWork() || time.Since(s.told) >= tellEvery) {
+	// Finished slots gather, since each word wakes all who watch the barrier.
+	if s.done.Len() > 0 && (!s.hasWork() || time.Since(s.told) >= timing.Tick) {
 		s.told = time.Now()
 		done = s.done.Ranges()
 		s.done = handoff.Set{}
@@ -279,7 +278,7 @@ func (s *source) haveSome() (keys int64, more bool) {
 		}
 
 		keys += s.t.Keys(w.slot)
-		wg.Go(func() { // each of its calls ends within tellTimeout
+		wg.Go(func() { // each of its calls ends within timing.Answer
 			if s.have(w) != nil {
 				failed.Store(true)
 			}
@@ -317,7 +316,7 @@ func (s *source) have(w *Window) error {
 			}
 		})
 		if len(keys) > 0 {
-			ctx, cancel := context.WithTimeout(t.ctx, tellTimeout)
+			ctx, cancel := context.WithTimeout(t.ctx, timing.Answer)
 			heats, _, err := w.callForEntries(ctx, "RC.HAVE", keys)
 			cancel()
 			if err != nil {
@@ -336,7 +335,7 @@ func (s *source) have(w *Window) error {
 
 // tell lets the source drop slots. It drops them by itself after some minutes.
 func (s *source) tell(done []handoff.Range) {
-	ctx, cancel := context.WithTimeout(s.t.ctx, tellTimeout)
+	ctx, cancel := context.WithTimeout(s.t.ctx, timing.Answer)
 	defer cancel()
 	ranges := [][]byte{[]byte(handoff.FormatRanges(done))}
 	s.t.mu.Lock()
@@ -345,7 +344,7 @@ func (s *source) tell(done []handoff.Range) {
 	}
 	s.t.mu.Unlock()
 	_, err := s.t.call(ctx, s.peer, "RC.TAKEN", []uint64{s.t.o.Boot}, ranges...)
-	if err == nil || !await.Sleep(s.t.ctx, retryMax/2) {
+	if err == nil || !await.Sleep(s.t.ctx, timing.Beat/2) {
 		return
 	}
 	s.t.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -125,7 +126,7 @@ func (s *source) takeMany(first *Window, keys, bytes int, pairs []uint64) (batch
 // for its latest answer. A source that stays silent for handoff.KeepFor is given up.
 func (s *source) insist(call func(context.Context) (resp.Value, error)) (resp.Value, error) {
 	began := time.Now()
-	for wait := retryMin; ; wait = min(2*wait, retryMax) {
+	for wait := retryMin; ; wait = min(2*wait, timing.Beat) {
 		ctx, cancel := context.WithTimeout(s.t.ctx, batchTimeout)
 		got, err := call(ctx)
 		cancel()

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
@@ -22,8 +23,7 @@ const (
 	checkTick    = 100 * time.Millisecond
 	checkBad     = 3
 	checkGood    = 5
-	lateLimit    = 250 * time.Millisecond // a tick so late means that requests wait too
-	buffersAlarm = 0.9                    // of the limit of session buffers
+	buffersAlarm = 0.9 // of the limit of session buffers
 )
 
 // Vitals are the figures of one second.
@@ -37,6 +37,9 @@ type Vitals struct {
 
 // Check decides whether this node is degraded. The zero value is healthy.
 type Check struct {
+	// Lag is the one measure of how late this node runs. Membership adds the delays of its own timers.
+	Lag timing.Peak
+
 	why  atomic.Pointer[string]
 	late atomic.Int64 // ns
 
@@ -58,10 +61,12 @@ func (c *Check) Run(ctx context.Context, clk *Clock, read func() Vitals, changed
 		var late time.Duration
 		for end := time.Now().Add(clk.toTick(time.Second)); ; {
 			wait, began := clk.toTick(tick), clk.Elapsed()
+			slept := time.Now()
 			if !await.Sleep(ctx, wait) {
 				return
 			}
-			by := clk.Elapsed() - began - wait
+			c.Lag.Note(clk.Elapsed() - began - wait)
+			by := c.Lag.Within(time.Since(slept))
 			c.late.Store(max(c.late.Load(), int64(by)))
 			late = max(late, by)
 			if time.Until(end) < checkTick/2 {
@@ -85,7 +90,7 @@ func (c *Check) Run(ctx context.Context, clk *Clock, read func() Vitals, changed
 // not, and whether that is news.
 func (c *Check) look(v Vitals) (why string, news bool) {
 	var reasons []string
-	if v.Late >= lateLimit {
+	if v.Late >= timing.Stall {
 		reasons = append(reasons, fmt.Sprintf("its timers are %s late: it lacks processor time", v.Late.Round(time.Millisecond)))
 	}
 	if v.BufferLimit > 0 && float64(v.Buffers) >= buffersAlarm*float64(v.BufferLimit) || v.Refused > c.refused {
