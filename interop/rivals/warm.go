@@ -126,6 +126,9 @@ func (r *run) rewarm(ctx context.Context) error {
 		if err := r.app.warm(ctx, r.cluster.Addrs(), requests); err != nil {
 			return err
 		}
+		if err := r.inspect(ctx, r.agePools); err != nil { // the warming has stored what they had deleted
+			return err
+		}
 		r.app.visitAll(ctx)
 		if err := r.inspect(ctx, r.app.forgetEvicted); err != nil {
 			return err
