@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"context"
 	"crypto/hkdf"
 	"crypto/sha256"
 	"errors"
@@ -9,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
 const gossipKeyInfo = "ringcache gossip v1"
@@ -78,20 +81,13 @@ func (k *Keyring) Hold() (release func()) {
 	return sync.OnceFunc(func() { close(held) })
 }
 
-// awaitRelease reports false if done is closed during a Hold.
-func (k *Keyring) awaitRelease(done <-chan struct{}) bool {
+// awaitRelease reports false if ctx ends during a Hold.
+func (k *Keyring) awaitRelease(ctx context.Context) bool {
 	k.mu.Lock()
 	held := k.held
 	k.mu.Unlock()
-	if held == nil {
-		return true
-	}
-	select {
-	case <-held:
-		return true
-	case <-done:
-		return false
-	}
+
+	return held == nil || await.Receive(ctx, held)
 }
 
 // run hands the keys to memberlist.

@@ -47,11 +47,12 @@ func (c *cluster) awaitVerdicts(first int) time.Duration {
 	return c.now() - began
 }
 
+// One of 48 is out after 5.3 to 5.7 s. Its limit allows for a member that all early hints miss by chance.
 func TestSilentMachinesKeptTheirSlotsForLong(t *testing.T) {
 	for _, tc := range []struct {
 		nodes, lost int
 		within      time.Duration
-	}{{2, 1, 6}, {3, 1, 6}, {6, 2, 7}, {48, 1, 6}, {48, 16, 12}} {
+	}{{2, 1, 6}, {3, 1, 6}, {6, 2, 7}, {48, 1, 7}, {48, 16, 12}} {
 		if (tc.nodes > 10 && testing.Short()) || (tc.lost > 10 && os.Getenv("RINGCACHE_LONG") == "") {
 			continue
 		}

@@ -92,7 +92,7 @@ func Start(o Options) (*Membership, error) {
 		}
 	})
 	m.wg.Go(func() {
-		if !await.Receive(m.ctx, t.called) || !o.Keyring.awaitRelease(m.ctx.Done()) {
+		if !await.Receive(m.ctx, t.called) || !o.Keyring.awaitRelease(m.ctx) {
 			return
 		}
 		if _, err := m.list.start(); err != nil && m.ctx.Err() == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -208,19 +209,19 @@ func TestCloseEndsStreams(t *testing.T) {
 	if _, err := conn.Write([]byte{244}); err != nil { // half a label: memberlist waits for the rest
 		t.Fatal(err)
 	}
-	open := func() int {
-		m.t.mu.Lock()
-		defer m.t.mu.Unlock()
-		return len(m.t.conns)
-	}
-	for open() == 0 { // until it is accepted
+	near, far := net.Pipe() // this one has no timeout that could end it instead
+	m.t.track(near)
+	for m.t.received.Load() == 0 { // until it is accepted
 		<-time.After(time.Millisecond)
 	}
 	if err := m.Close(); err != nil {
 		t.Error(err)
 	}
-	if n := open(); n != 0 {
-		t.Errorf("%d streams are open after Close", n)
+	for _, c := range []net.Conn{conn, far} {
+		_ = c.SetReadDeadline(time.Now().Add(time.Minute))
+		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("a stream is open after Close: %v", err)
+		}
 	}
 	if _, err := m.t.DialTimeout(m.Gossip(), time.Second); err == nil {
 		t.Error("a dial after Close succeeded")

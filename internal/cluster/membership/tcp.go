@@ -53,14 +53,6 @@ type tcpTransport struct {
 
 type dialFunc func(addr string, timeout time.Duration) (net.Conn, error)
 
-func listenTCP(bind string, dial dialFunc, logger *log.Logger) (*tcpTransport, error) {
-	ln, err := net.Listen("tcp", bind)
-	if err != nil {
-		return nil, err
-	}
-	return serveTCP(ln, dial, logger), nil
-}
-
 func serveTCP(ln net.Listener, dial dialFunc, logger *log.Logger) *tcpTransport {
 	t := &tcpTransport{ln: ln, dial: dial, log: logger, packets: make(chan *memberlist.Packet),
 		streams: make(chan net.Conn), queues: map[string]chan []byte{}}

@@ -202,3 +202,11 @@ func TestStreamsLeaveFromSource(t *testing.T) {
 		}
 	}
 }
+
+func listenTCP(bind string, dial dialFunc, logger *log.Logger) (*tcpTransport, error) {
+	ln, err := net.Listen("tcp", bind)
+	if err != nil {
+		return nil, err
+	}
+	return serveTCP(ln, dial, logger), nil
+}

@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"maps"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,7 +23,7 @@ type transport struct {
 	port    int // listened on; 0 with Options.Transport
 	dial    dialFunc
 	streams chan net.Conn   // what memberlist accepts from
-	dials   context.Context // of dials, done when Shutdown begins
+	dials   context.Context // of dials and streams, done when Shutdown begins
 	cut     context.CancelFunc
 	stop    chan struct{}           // closed when the network below is shut down
 	packets chan *memberlist.Packet // what memberlist receives from
@@ -34,16 +32,13 @@ type transport struct {
 
 	sent, received atomic.Uint64 // packets and streams
 	deaf           atomic.Bool   // what comes in is dropped, see lockedOut
-
-	mu     sync.Mutex
-	conns  map[*stream]struct{} // bounded by memberlist's concurrency
-	closed bool
+	closed         atomic.Bool
 }
 
 // newTransport wraps o.Transport, or listens on o.Bind if there is none.
 func newTransport(o *Options, logger *log.Logger) (*transport, error) {
 	t := &transport{streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), stop: make(chan struct{}),
-		called: await.NewSignal(), conns: map[*stream]struct{}{}}
+		called: await.NewSignal()}
 	if o.Transport != nil {
 		t.Transport, t.dial = o.Transport, o.Transport.DialTimeout
 	} else if err := t.listen(o, logger); err != nil {
@@ -69,9 +64,9 @@ func (t *transport) listen(o *Options, logger *log.Logger) error {
 		return nil
 	}
 	if o.TCPOnly {
-		tcp, err := listenTCP(o.Bind, t.dial, logger)
+		streams, err := net.Listen("tcp", o.Bind)
 		if err == nil {
-			t.Transport, t.port = tcp, tcp.addr().Port
+			t.inherit(&Sockets{Streams: streams}, logger)
 		}
 		return err
 	}
@@ -118,14 +113,10 @@ func (t *transport) relayStreams() {
 			}
 			t.received.Add(1)
 			t.called.Notify()
-			s, err := t.track(conn)
-			if err != nil {
-				continue
-			}
+			s := t.track(conn)
 			select {
 			case t.streams <- s:
 			case <-t.dials.Done():
-				_ = s.Close()
 			}
 		case <-t.stop:
 			return
@@ -181,7 +172,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 		return nil, err
 	}
 	t.sent.Add(1)
-	return t.track(conn)
+	return t.track(conn), t.dials.Err()
 }
 
 // DialTimeout implements memberlist.Transport.
@@ -189,35 +180,17 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return t.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
 }
 
-func (t *transport) track(conn net.Conn) (net.Conn, error) {
-	s := &stream{Conn: conn, t: t}
-	t.mu.Lock()
-	closed := t.closed
-	if !closed {
-		t.conns[s] = struct{}{}
-	}
-	t.mu.Unlock()
-	if closed {
-		_ = conn.Close()
-		return nil, net.ErrClosed
-	}
-	return s, nil
+// track has Shutdown close a connection.
+func (t *transport) track(conn net.Conn) net.Conn {
+	return &stream{conn, context.AfterFunc(t.dials, func() { _ = conn.Close() })}
 }
 
 // Shutdown implements memberlist.Transport. A second call does nothing.
 func (t *transport) Shutdown() error {
-	t.mu.Lock()
-	if t.closed {
-		t.mu.Unlock()
+	if t.closed.Swap(true) {
 		return nil
 	}
-	t.closed = true
-	open := slices.Collect(maps.Keys(t.conns))
-	t.mu.Unlock()
 	t.cut()
-	for _, s := range open {
-		_ = s.Close()
-	}
 	err := t.Transport.Shutdown() // the relays drain its listeners meanwhile
 	close(t.stop)
 	t.relays.Wait()
@@ -227,13 +200,11 @@ func (t *transport) Shutdown() error {
 // stream is a connection that the transport knows until it is closed.
 type stream struct {
 	net.Conn
-	t *transport
+	forget func() bool
 }
 
 // Close implements net.Conn.
 func (s *stream) Close() error {
-	s.t.mu.Lock()
-	delete(s.t.conns, s)
-	s.t.mu.Unlock()
+	s.forget()
 	return s.Conn.Close()
 }

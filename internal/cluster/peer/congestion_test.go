@@ -55,8 +55,9 @@ func TestProbesKeptASlowMemberShakingHands(t *testing.T) {
 			}
 			probes.Wait()
 
-			if got := connections.Load(); got != tc.connections || len(s.accepted) > 0 {
-				t.Errorf("%s: %d connections, want %d; %d are still listed", name, got, tc.connections, len(s.accepted))
+			_, listed := s.accepted.Load(topology.NodeID{})
+			if got := connections.Load(); got != tc.connections || listed {
+				t.Errorf("%s: %d connections, want %d; still listed: %v", name, got, tc.connections, listed)
 			}
 		})
 	}

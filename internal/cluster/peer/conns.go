@@ -88,7 +88,7 @@ type Conns struct {
 
 // Open makes the connections of a node that ends with ctx.
 func Open(ctx context.Context, o Options) (l *Conns, err error) {
-	l = &Conns{o: o, ctx: ctx, speeds: timing.NewPeers(), standing: standingConns{idle: map[topology.NodeID]probeConn{}}}
+	l = &Conns{o: o, ctx: ctx, speeds: timing.NewPeers(), detours: detours{turn: map[topology.NodeID]int{}}}
 	l.knocks = knocks{lag: o.Lag, dial: o.PlainDialer, latest: map[string]knock{}}
 	if o.PlainDialer == nil {
 		l.knocks.dial = o.Conn.Dialer

@@ -21,10 +21,9 @@ type opening struct {
 	err   error // set before done is closed
 }
 
-// openings has the latest accepted one to each member. The zero value has none.
+// openings has the latest accepted one to each member, until it ends. The zero value has none.
 type openings struct {
-	mu       sync.Mutex
-	accepted map[topology.NodeID]*opening
+	accepted sync.Map // an *opening by topology.NodeID
 }
 
 // share runs probe, unless an earlier one that is younger than limit succeeds.
@@ -42,45 +41,24 @@ func (s *openings) share(ctx context.Context, m topology.Member, limit time.Dura
 	}
 
 	o := &opening{boot: m.Boot, began: time.Now(), done: make(chan struct{})}
-	defer s.end(m.ID, o)
+	defer close(o.done)
+	defer s.accepted.CompareAndDelete(m.ID, o)
 
-	o.err = probe(membership.OnAccepted(ctx, func() { s.add(m.ID, o) }))
+	// A second address of the host may connect after the probe has ended, and must not list it again.
+	var listing sync.Once
+	defer listing.Do(func() {})
+
+	list := func() { s.accepted.Store(m.ID, o) }
+	o.err = probe(membership.OnAccepted(ctx, func() { listing.Do(list) }))
 
 	return o.err
 }
 
 func (s *openings) find(m topology.Member, limit time.Duration) *opening {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if o := s.accepted[m.ID]; o != nil && o.boot == m.Boot && time.Since(o.began) < limit {
+	v, _ := s.accepted.Load(m.ID)
+	if o, found := v.(*opening); found && o.boot == m.Boot && time.Since(o.began) < limit {
 		return o
 	}
 
 	return nil
-}
-
-func (s *openings) add(id topology.NodeID, o *opening) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if s.accepted == nil {
-		s.accepted = map[topology.NodeID]*opening{}
-	}
-
-	select {
-	case <-o.done: // a second address of the host has connected after the first
-	default:
-		s.accepted[id] = o
-	}
-}
-
-func (s *openings) end(id topology.NodeID, o *opening) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if s.accepted[id] == o {
-		delete(s.accepted, id)
-	}
-	close(o.done)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,17 +52,18 @@ func (l *Conns) middleFor(to topology.NodeID) string {
 	if !relayed {
 		return ""
 	}
-	var others []string
-	self := l.o.Self().ID
-	for _, m := range l.o.View().Members() {
-		if m.ID != to && m.ID != self {
-			others = append(others, m.Addr())
-		}
-	}
+	others := l.thirdsFor(to)
 	if len(others) == 0 {
 		return ""
 	}
-	return others[turn%len(others)]
+	return others[turn%len(others)].Addr()
+}
+
+// thirdsFor returns the members that could stand between this node and another.
+func (l *Conns) thirdsFor(to topology.NodeID) []topology.Member {
+	self := l.o.Self().ID
+
+	return slices.DeleteFunc(slices.Clone(l.o.View().Members()), func(m topology.Member) bool { return m.ID == to || m.ID == self })
 }
 
 // silent tells whether a call may have failed by a cut. A firewall can refuse as well as drop.
@@ -80,9 +82,6 @@ func (l *Conns) divert(to topology.NodeID, addr string) {
 	}
 	if d.closed || l.o.View().Len() < 3 {
 		return
-	}
-	if d.turn == nil {
-		d.turn = map[topology.NodeID]int{}
 	}
 	d.turn[to] = 0
 	d.wg.Go(func() { // ends when the member answers or is gone, or with the node
@@ -151,22 +150,17 @@ func (l *Conns) relay(ctx context.Context, lane Lane, middle string, to topology
 // OthersReach tells whether more than half of the other members get at the data of a node that
 // is no member here. In a large cluster it asks only some.
 func (l *Conns) OthersReach(ctx context.Context, peer topology.Member) bool {
-	var wg sync.WaitGroup
-	var asked int32
+	asked := l.thirdsFor(peer.ID)
+	asked = asked[:min(len(asked), maxVouchers)]
+
 	var reached atomic.Int32
-	for _, m := range l.o.View().Members() {
-		if m.ID == peer.ID || m.ID == l.o.Self().ID || asked == maxVouchers {
-			continue
+	ForEach(asked, maxVouchers, func(_ int, m *topology.Member) {
+		if v, err := l.relay(ctx, Control, m.Addr(), peer.ID, pingData); err == nil && v.Kind != resp.Error {
+			reached.Add(1)
 		}
-		asked++
-		wg.Go(func() {
-			if v, err := l.relay(ctx, Control, m.Addr(), peer.ID, pingData); err == nil && v.Kind != resp.Error {
-				reached.Add(1)
-			}
-		})
-	}
-	wg.Wait()
-	return 2*reached.Load() > asked
+	})
+
+	return 2*int(reached.Load()) > len(asked)
 }
 
 // Relayed takes an RC.RELAY from a member. If it is for this node, Relayed returns the sender and

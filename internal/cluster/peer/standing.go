@@ -3,6 +3,7 @@ package peer
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -14,9 +15,8 @@ import (
 // It is no Lane, because a probe has its connection to itself. While one waits, the next opens
 // another, and so tells a connection that was silently dropped from a silent member.
 type standingConns struct {
-	mu     sync.Mutex
-	idle   map[topology.NodeID]probeConn
-	closed bool
+	idle   sync.Map // a probeConn by topology.NodeID
+	closed atomic.Bool
 }
 
 // probeConn is a connection with what its handshake has proved.
@@ -33,26 +33,18 @@ func (c probeConn) proves(m topology.Member, secrets []string) bool {
 
 // take removes the connection to a member. The caller must keep or close it.
 func (s *standingConns) take(id topology.NodeID) (probeConn, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	c, found := s.idle[id]
-	delete(s.idle, id)
+	v, _ := s.idle.LoadAndDelete(id)
+	c, found := v.(probeConn)
 
 	return c, found
 }
 
 // keep holds c for the next probe, or closes it if there is one already.
 func (s *standingConns) keep(c probeConn) {
-	s.mu.Lock()
-	surplus := s.closed || s.idle[c.PeerID()].Conn != nil
-	if !surplus {
-		s.idle[c.PeerID()] = c
-	}
-	s.mu.Unlock()
-
-	if surplus {
+	if _, surplus := s.idle.LoadOrStore(c.PeerID(), c); surplus {
 		c.Close()
+	} else if s.closed.Load() { // read after the store, so either this or close finds c
+		s.drop(c.PeerID())
 	}
 }
 
@@ -63,28 +55,18 @@ func (s *standingConns) drop(id topology.NodeID) {
 	}
 }
 
-// prune closes the connections to nodes that are not in v; all of them if v is nil.
+// prune closes the connections to nodes that are not in v.
 func (s *standingConns) prune(v *topology.View) {
-	var former []topology.NodeID
-	s.mu.Lock()
-	for id := range s.idle {
-		if v == nil {
-			former = append(former, id)
-		} else if _, member := v.Index(id); !member {
-			former = append(former, id)
+	for id := range s.idle.Range {
+		if _, member := v.Index(id.(topology.NodeID)); !member {
+			s.drop(id.(topology.NodeID))
 		}
-	}
-	s.mu.Unlock()
-
-	for _, id := range former {
-		s.drop(id)
 	}
 }
 
 func (s *standingConns) close() {
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
-
-	s.prune(nil)
+	s.closed.Store(true)
+	for id := range s.idle.Range {
+		s.drop(id.(topology.NodeID))
+	}
 }

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -184,10 +185,7 @@ func (c *coder) inventory(r *Inventory) {
 		c.slot(&l.Slot)
 		c.term(&l.Holder)
 	})
-	var ids []topology.NodeID
-	for id := range r.Absent {
-		ids = append(ids, id)
-	}
+	ids := slices.Collect(maps.Keys(r.Absent))
 	list(c, &ids, maxAbsent, func(id *topology.NodeID) {
 		until := r.Absent[*id]
 		c.bytes(id[:])
@@ -199,25 +197,43 @@ func (c *coder) inventory(r *Inventory) {
 			r.Absent[*id] = until
 		}
 	})
-	if c.reading && len(c.buf) > 0 && c.buf[0] == format2Mark && !c.bad {
+	if !c.appendix(2, r.Roster != nil) {
+		return
+	}
+	if c.reading {
 		r.Roster = new(Roster)
 	}
-	if r.Roster != nil {
-		c.format2(r)
-		c.format3(r)
-		c.format4(r)
-		c.format5(r)
-		c.format6(r)
-		c.format7(r)
-		c.format8(r)
-	}
+	c.format2(r)
+	c.format3(r)
+	c.format4(r)
+	c.format5(r)
+	c.format6(r)
+	c.format7(r)
+	c.format8(r)
 }
 
-// format2Mark begins what format 2 appends.
-const format2Mark = 2
+// appendix begins what a later format appends, with its number. It returns false if the writer does not need that
+// format, or if the reader does not find it.
+func (c *coder) appendix(format byte, needed bool) bool {
+	if c.reading {
+		needed = !c.bad && len(c.buf) > 0 && c.buf[0] == format
+	}
+	if needed {
+		c.bytes([]byte{format})
+	}
+
+	return needed
+}
+
+// index is a number below limit. It returns false once the input is malformed.
+func (c *coder) index(i *uint64, limit int) bool {
+	number(c, i)
+	c.bad = c.bad || *i >= uint64(limit)
+
+	return !c.bad
+}
 
 func (c *coder) format2(r *Inventory) {
-	c.bytes([]byte{format2Mark})
 	c.ids(&r.Roster.Ended, maxEnded)
 	c.ids(&r.Roster.ClusterNodes, maxClusterNodes)
 	list(c, &r.Roster.Open, maxStops, c.stop)
@@ -331,7 +347,9 @@ func (c *coder) time(t *int64) {
 		u = uint64(age<<1^age>>63) + 1
 	}
 	number(c, &u)
-	if c.reading && u != 0 {
+	if c.reading && u == 0 {
+		*t = 0 // an earlier format may have had a substitute here
+	} else if c.reading {
 		*t = c.now - (int64((u-1)>>1) ^ -int64((u-1)&1))
 	}
 }

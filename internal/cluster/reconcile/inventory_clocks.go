@@ -2,19 +2,12 @@ package reconcile
 
 import "slices"
 
-// format8Mark begins what format 8 appends.
-const format8Mark = 8
-
 // format8 is Cluster.Ageless, Roster.Departures, and History.Saved of the parts that have been in a warm file.
 func (c *coder) format8(r *Inventory) {
-	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format8Mark) {
-		return
-	}
 	saved := func(p Part) bool { return p.Saved != 0 }
-	if !c.reading && !r.Roster.Cluster.Ageless && len(r.Roster.Departures) == 0 && !slices.ContainsFunc(r.Parts, saved) {
+	if !c.appendix(8, r.Roster.Cluster.Ageless || len(r.Roster.Departures) > 0 || slices.ContainsFunc(r.Parts, saved)) {
 		return
 	}
-	c.bytes([]byte{format8Mark})
 	c.flag(&r.Roster.Cluster.Ageless)
 	list(c, &r.Roster.Departures, maxDepartures, func(d *Departure) {
 		number(c, &d.Process)

@@ -1,15 +1,9 @@
 package reconcile
 
-// format7Mark begins what format 7 appends.
-const format7Mark = 7
-
 // format7 is Roster.Cluster, Roster.Reached and a table of endings. The parts that have History.Brought, Voided,
 // FiledLater, Handovers or Gaps follow, each after its index.
 func (c *coder) format7(r *Inventory) {
-	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
-		return
-	}
-	if !c.reading && r.Roster.Cluster.ID == 0 {
+	if !c.appendix(7, r.Roster.Cluster.ID != 0) {
 		return
 	}
 	var marked []uint64
@@ -23,14 +17,11 @@ func (c *coder) format7(r *Inventory) {
 			endings.rowOf(f.Ending)
 		}
 	}
-	c.bytes([]byte{format7Mark})
 	c.cluster(&r.Roster.Cluster)
 	c.ids(&r.Roster.Reached, maxMembers)
 	list(c, &endings.rows, maxFiles*len(r.Parts), c.ending)
 	list(c, &marked, len(r.Parts), func(i *uint64) {
-		number(c, i)
-		c.bad = c.bad || *i >= uint64(len(r.Parts))
-		if c.bad {
+		if !c.index(i, len(r.Parts)) {
 			return
 		}
 		h := &r.Parts[*i].History

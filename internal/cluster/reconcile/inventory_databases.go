@@ -10,9 +10,6 @@ import (
 // Format 3 has the flushes of single databases. A release without databases reads only what comes
 // before it, and there a flush of database 0 stands as a flush of everything, which to it is the same.
 
-// format3Mark begins what format 3 appends.
-const format3Mark = 3
-
 func (r Remainder) partlyFlushed() bool { return len(r.Flushed) > 0 }
 
 func (p *Part) needsFormat3() bool {
@@ -27,20 +24,13 @@ func (p *Part) forEarlierReleases() (*int64, *[]Remainder) {
 // format3 is a table of lists of flushes, since most slots have the same, and then for each part 0,
 // or one more than its row in the table and what format 1 could not say.
 func (c *coder) format3(r *Inventory) {
-	var table [][]engine.DBFlush
-	var rows []uint64
-	switch {
-	case !c.reading:
-		table, rows = r.tableOfFlushes()
-		if table == nil {
-			return
-		}
-	case c.bad || len(c.buf) == 0 || c.buf[0] != format3Mark:
+	table, rows := r.tableOfFlushes()
+	if !c.appendix(3, table != nil) {
 		return
-	default:
+	}
+	if c.reading {
 		rows = make([]uint64, len(r.Parts))
 	}
-	c.bytes([]byte{format3Mark})
 	list(c, &table, len(r.Parts), func(flushes *[]engine.DBFlush) {
 		list(c, flushes, dbkey.MaxDatabases, func(f *engine.DBFlush) {
 			c.database(&f.DB)
@@ -48,9 +38,7 @@ func (c *coder) format3(r *Inventory) {
 		})
 	})
 	for i := range r.Parts {
-		number(c, &rows[i])
-		c.bad = c.bad || rows[i] > uint64(len(table))
-		if rows[i] != 0 && !c.bad {
+		if c.index(&rows[i], len(table)+1) && rows[i] != 0 {
 			c.flushedPart(&r.Parts[i], table[rows[i]-1])
 		}
 	}
@@ -58,7 +46,7 @@ func (c *coder) format3(r *Inventory) {
 
 func (c *coder) flushedPart(p *Part, flushes []engine.DBFlush) {
 	if c.reading {
-		p.Changes.Flushed, p.Changes.FlushedDBs = 0, flushes
+		p.Changes.FlushedDBs = flushes
 	}
 	c.time(&p.Changes.Flushed)
 	var more []Remainder

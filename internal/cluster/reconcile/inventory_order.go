@@ -2,18 +2,12 @@ package reconcile
 
 import "slices"
 
-// format6Mark begins what format 6 appends.
-const format6Mark = 6
-
 // format6 is History.After and History.Filed: a table of each, and then the rows of each part. The
 // carriers of the open stops follow.
 func (c *coder) format6(r *Inventory) {
 	known := func(p Part) bool { return len(p.After) > 0 || p.Filed.Ending != nil }
-	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format6Mark) {
-		return
-	}
 	carried := func(s Stop) bool { return s.Carrier != 0 }
-	if !c.reading && !slices.ContainsFunc(r.Parts, known) && !slices.ContainsFunc(r.Roster.Open, carried) {
+	if !c.appendix(6, slices.ContainsFunc(r.Parts, known) || slices.ContainsFunc(r.Roster.Open, carried)) {
 		return
 	}
 	afters, endings := table[[]uint64]{equal: slices.Equal[[]uint64]}, table[*Ending]{equal: sameEnding}
@@ -21,7 +15,6 @@ func (c *coder) format6(r *Inventory) {
 		afters.rowOf(r.Parts[i].After)
 		endings.rowOf(r.Parts[i].Filed.Ending)
 	}
-	c.bytes([]byte{format6Mark})
 	list(c, &afters.rows, len(r.Parts), func(after *[]uint64) { c.ids(after, maxAfter) })
 	list(c, &endings.rows, len(r.Parts), c.ending)
 	for i := range r.Parts {
@@ -78,9 +71,7 @@ func (t *table[T]) code(c *coder, v *T) {
 	if !c.reading {
 		row = t.rowOf(*v)
 	}
-	number(c, &row)
-	c.bad = c.bad || row >= uint64(len(t.rows))
-	if c.reading && !c.bad {
+	if c.index(&row, len(t.rows)) && c.reading {
 		*v = t.rows[row]
 	}
 }

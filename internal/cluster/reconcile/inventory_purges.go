@@ -10,9 +10,6 @@ import (
 // Format 4 has purges. A release without them reads only what comes before it, and there the latest
 // purge of a slot stands as an unlisted change.
 
-// format4Mark begins what format 4 appends.
-const format4Mark = 4
-
 // purgeTable has each prefix and each list of purges of an inventory once, since most slots have the same.
 type purgeTable struct {
 	prefixes []engine.Prefix
@@ -58,34 +55,23 @@ func (r *Inventory) tableOfPurges() *purgeTable {
 // adds the time of its latest unlisted change, which format 1 could not say.
 func (c *coder) format4(r *Inventory) {
 	t := r.tableOfPurges()
-	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format4Mark) || !c.reading && t.lists == nil {
+	if !c.appendix(4, t.lists != nil) {
 		return
 	}
-	c.bytes([]byte{format4Mark})
 	list(c, &t.prefixes, len(c.buf), c.prefix)
 	list(c, &t.lists, len(r.Parts)+1, func(purges *[]engine.Purge) {
 		list(c, purges, engine.MaxPurgeList, func(p *engine.Purge) { c.purge(p, t) })
 	})
 	r.eachPurgeList(func(purges *[]engine.Purge, of *Part) {
 		row := t.row(*purges)
-		number(c, &row)
-		c.bad = c.bad || row > uint64(len(t.lists))
-		if row == 0 || c.bad {
+		if !c.index(&row, len(t.lists)+1) || row == 0 {
 			return
 		}
 		if c.reading {
 			*purges = t.lists[row-1]
 		}
-		if of == nil {
-			return
-		}
-		unlisted := of.Changes.Unlisted
-		if c.reading {
-			unlisted = 0
-		}
-		c.time(&unlisted)
-		if c.reading {
-			of.Changes.Unlisted = unlisted
+		if of != nil {
+			c.time(&of.Changes.Unlisted)
 		}
 	})
 }
@@ -93,9 +79,7 @@ func (c *coder) format4(r *Inventory) {
 func (c *coder) prefix(p *engine.Prefix) {
 	c.database(&p.DB)
 	size := uint64(len(p.Text))
-	number(c, &size)
-	c.bad = c.bad || size > dbkey.MaxPrefix
-	if c.bad {
+	if !c.index(&size, dbkey.MaxPrefix+1) {
 		return
 	}
 	text := make([]byte, size)
@@ -106,9 +90,7 @@ func (c *coder) prefix(p *engine.Prefix) {
 
 func (c *coder) purge(p *engine.Purge, t *purgeTable) {
 	row := t.prefixRows[p.Prefix]
-	number(c, &row)
-	c.bad = c.bad || row >= uint64(len(t.prefixes))
-	if c.reading && !c.bad {
+	if c.index(&row, len(t.prefixes)) && c.reading {
 		p.Prefix = t.prefixes[row]
 	}
 	c.time(&p.At)

@@ -237,7 +237,7 @@ func (t *Transfer) serveBatch(by handoff.Peer, f form, args [][]byte, w *resp.Wr
 	if err := checkSlots(pairs); err != nil {
 		return err
 	}
-	w.Raw(t.once(by, number, func() []byte {
+	t.once(by, number, w, func(*importer) []byte {
 		// Batches are alike. A buffer that grew to its size would leave six times that as garbage,
 		// for which a full node has to evict.
 		head, slots := resp.Writer{Proto: 2}, 0
@@ -249,7 +249,7 @@ func (t *Transfer) serveBatch(by handoff.Peer, f form, args [][]byte, w *resp.Wr
 		body.Insert(0, head.Buf)
 		t.batchSize.Store(int64(min(len(body.Buf), 2*batchBytes)))
 		return body.Buf
-	}))
+	})
 	return nil
 }
 
@@ -480,18 +480,19 @@ func (t *Transfer) LastGiven(to handoff.Peer) (at time.Time) {
 	return at
 }
 
-// once returns what answer makes, or has made for a call of that number before.
-func (t *Transfer) once(to handoff.Peer, number uint64, answer func() []byte) []byte {
+// once writes what answer makes, or has made for a call of that number before.
+func (t *Transfer) once(to handoff.Peer, number uint64, w *resp.Writer, answer func(*importer) []byte) {
 	t.mu.Lock()
 	g := t.importers[to]
 	t.mu.Unlock()
 	if g == nil || number == 0 {
-		return answer()
+		w.Raw(answer(new(importer))) // there is nothing to remember
+		return
 	}
 	g.answering.Lock()
 	defer g.answering.Unlock()
 	if number > g.number { // nobody waits for the answer to an earlier one
-		g.number, g.answer = number, answer()
+		g.number, g.answer = number, answer(g)
 	}
-	return g.answer
+	w.Raw(g.answer)
 }

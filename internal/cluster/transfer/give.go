@@ -61,25 +61,13 @@ func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) e
 		t.exportBackup(uint16(pair[0]), handoff.Export{Peer: by, Ask: pair[1]})
 	}
 
-	t.mu.Lock()
-	g := t.importers[by]
-	t.mu.Unlock()
-	if g == nil {
-		g = new(importer) // every slot will be refused
-	}
-
-	g.answering.Lock()
-	defer g.answering.Unlock()
-
-	if n[1] > g.number { // nobody waits for the answer to an earlier one
+	t.once(by, n[1], w, func(g *importer) []byte {
 		p := &g.packer
 		p.t = t
 		p.keys = int(min(n[2], maxBatchKeys))
 		p.bytes = int(min(n[3], uint64(t.mostBytes())))
-		g.number = n[1]
-		g.answer = p.answer(g, by, pairs)
-	}
-	w.Raw(g.answer)
+		return p.answer(g, by, pairs)
+	})
 
 	return nil
 }
