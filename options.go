@@ -175,6 +175,11 @@ type Options struct {
 	// ReplicaMemory is the fraction of MaxMemory that a full node spends on copies of the
 	// hottest keys, if AfterCrash is "keep"; default 0.25, at most 0.75.
 	ReplicaMemory float64
+	// ReplicaRebuild says how copies are rebuilt while a member is away, if AfterCrash is "keep".
+	// With "eager" (default), a full node evicts its own keys for them as soon as a member has
+	// crashed. With "gentle" it waits two minutes for that member. "lazy" is gentle, and a node
+	// with room also waits up to 30 seconds for a member that has saved.
+	ReplicaRebuild string
 	// RefreshHints says which clients get one MOVED to the same node after a crash, so that they
 	// reload their slot table: "auto" (default) leaves out those that may be redis-py; "all"; "off".
 	RefreshHints string

@@ -2,7 +2,6 @@ package node
 
 import (
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // A drain is the peak of a node's Go heap: each slot whose entries are on their way takes about a kilobyte
@@ -23,7 +22,7 @@ func (m *memory) moveBytes(f transfer.Figures) int64 {
 
 // makeRoomToDrain frees what a node that leaves has no more use for.
 func (n *Node) makeRoomToDrain() {
-	n.eng.NoteAbsence(engine.Leaving)
+	n.eng.NoteLeaving()
 	if n.eng.NearlyFull() {
 		n.eng.EndCurve()
 	}

@@ -165,6 +165,7 @@ func openNode(o Options) (*Node, error) {
 	n.o.Engine.Lead = n.wall.Lead
 	if n.o.KeepsCopies() && n.o.Replicas > 0 {
 		n.o.Engine.ReplicaShare = n.o.ReplicaMemory
+		n.o.Engine.LazyRefills = n.o.ReplicaRebuild == setting.RebuildLazy
 	}
 	n.o.Engine.Replicas = n.o.Replicas
 	configured, err := o.ParseRules()

@@ -6,13 +6,11 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/replica"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 const (
@@ -136,24 +134,6 @@ func (c *copies) planCopies(p *published) (again bool) {
 	}
 
 	return c.streams.Plan(placement)
-}
-
-// noteAbsences tells the engine whether the owners that have died since an old View may be back with their entries.
-func (c *copies) noteAbsences(old *topology.View, members []membership.Peer) {
-	for _, m := range members {
-		if i, was := old.Index(m.ID); m.Health != membership.Dead || !was || old.OwnedBy(i) == 0 {
-			continue
-		}
-
-		switch {
-		case c.receiver.SealedBy(handoff.Peer{ID: m.ID, Boot: m.Boot}):
-			c.n.eng.NoteAbsence(engine.Restarting)
-		case m.Refused:
-			c.n.eng.NoteAbsence(engine.Crashed)
-		default:
-			c.n.eng.NoteAbsence(engine.Silent)
-		}
-	}
 }
 
 // awaitSuccessors keeps a node that is removed for good until the copies that it holds are complete elsewhere.

@@ -212,7 +212,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		p.topology.ListAbsent(p.absent)
 		p.departed = old.departed.after(old.view, v, time.Now())
 		n.views.tenures.note(old.view, v, snap.Members, n.clock.Now())
-		n.copies.noteAbsences(old.view, snap.Members)
+		n.copies.noteAbsences(old.view, v, snap.Members)
 	}
 	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
 		again = end

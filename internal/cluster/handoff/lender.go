@@ -31,7 +31,6 @@ type loans struct {
 }
 
 // noteLoan gives the changes of a slot the first claim on the log.
-// Meanwhile, what it had as copies still counts against their share.
 func (b *Barrier) noteLoan(slot uint16, backWithin time.Duration) {
 	b.loans.slots.Add(slot)
 	if until := b.now().Add(backWithin); until.After(b.loans.until) {
@@ -56,6 +55,24 @@ func (b *Barrier) expireLoans() {
 	case b.now().After(b.loans.until):
 		lent := b.loans.slots
 		lent.Each(b.forgetLoan)
+	}
+}
+
+// dropStrandedLoan drops what a warm file has lent to a taker that is gone, if others have entries of the slot.
+// Without the taker's changes the file's entries would be withheld, and would hide the taker's copies.
+func (b *Barrier) dropStrandedLoan(slot uint16, parts []reported, local int) {
+	replaces := func(p reported) bool { return !p.Stored && p.Entries > 0 && (p.Live || p.HasCopies()) }
+
+	for i, file := range parts {
+		continues := func(p reported) bool { return !p.Stored && p.Covers(file.Given[len(file.Given)-1].Term) }
+		if !file.Stored || len(file.Given) == 0 || slices.ContainsFunc(parts, continues) || !slices.ContainsFunc(parts, replaces) {
+			continue
+		}
+
+		parts[i].Entries = 0
+		if i == local {
+			b.slots.DropSlot(slot, Unverified)
+		}
 	}
 }
 

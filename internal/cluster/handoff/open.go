@@ -183,6 +183,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	if afresh || len(parts) > 1 { // the merge may remove entries that an earlier giver keeps
 		b.noteOrigin(slot, Origin{})
 	}
+	b.dropStrandedLoan(slot, parts, local)
 	b.checkSeal(slot, parts, local, lost)
 	for i := range parts {
 		inUse := i == local && b.slots.Serving(slot) // clients may be adding to its log
@@ -247,7 +248,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 			b.borrowing()
 		}
 		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent,
-			Saved:      p.Lent && inSync && local == i && b.cur.anyLeaves() && b.isSteady(p.from.Peer),
+			Saved:      p.Lent && b.cur.leaves(p.from.Peer.ID),
 			InSync:     inSync && local == i,
 			Overlaps:   local >= 0 && overlaps(&results[local], &results[i]),
 			Backup:     b.backupOf(slot, p),

@@ -38,7 +38,6 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	r := &reconcile.Inventory{Now: b.millis(), Started: b.thereSince(b.started, b.roster), Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
 	r.Roster.Reached = b.reached(how, stop.Members)
-	allSafe := true
 	for s, h := range b.history {
 		slot := uint16(s)
 		if c, ok := b.exported[slot]; ok && h == nil && !c.legacy {
@@ -49,16 +48,11 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 		}
 		if rest, left := b.leftOver[slot]; left {
 			r.Parts = append(r.Parts, rest.part(slot))
-			allSafe = allSafe && rest.safe
 		} else if h != nil {
-			allSafe = false
 			own := b.branch(slot, false)
 			own.History = own.HeldBy(reconcile.Final(b.self.Process()))
 			r.Parts = append(r.Parts, reconcile.Part{Slot: slot, Branch: own})
 		}
-	}
-	if allSafe {
-		r.Parts = slices.DeleteFunc(r.Parts, func(p reconcile.Part) bool { return b.leftOver[p.Slot].safe })
 	}
 	fitIntoFile(r.Parts)
 	return r

@@ -75,7 +75,7 @@ type Import struct {
 	// Afresh says that the slot has been elsewhere, so that a window which is still open ends.
 	Afresh bool
 	Lent   bool // the source keeps what finds no room here
-	// Saved: it does so for a restart, and this node has the copies of the hot ones.
+	// Saved: it does so for a restart, in its warm file.
 	Saved  bool
 	Legacy bool // the source cannot repeat a batch
 }

@@ -329,6 +329,7 @@ func (t *target) answered(b *Batch, answer Ack) {
 	t.heat.taken, t.types, t.seals = answer.Heat, answer.Types, answer.Seals
 	t.paged.lacked(answer.Lacked, now, t.noteLeftOut)
 	if answer.Appetite != nil {
+		t.heat.due = t.heat.due || (answer.Appetite.Spare && !t.appetite.Spare && t.census.lacks && t.lists()) // it has room again
 		t.appetite = *answer.Appetite
 	}
 	if answer.Unstored {

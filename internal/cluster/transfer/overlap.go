@@ -19,18 +19,12 @@ import (
 // A taker often has most of a slot before the move begins: as copies, or from its warm file. It would refuse those
 // entries, since a key that is there is never imported. So it names them before the first batch:
 //
-//	RC.OVERLAP <boot> <slot> <ask> <wants> <fingerprints> ...
+//	RC.OVERLAP <boot> <slot> <ask> 0 <fingerprints> ...
 //	    for each slot a string with the heat of the named keys
 //
 // Fingerprints are sorted, and heats are uvarints. RC.BATCH then leaves the named entries out.
 // If the call is lost, they travel in vain. A giver without feature.Overlaps is told by RC.HAVE.
-
-// What a taker wants of the entries that it lacks.
-const (
-	wantsAll = iota
-	// wantsMarked leaves all but logins, locks and their like with a lender; see engine.LeavesRowsToLenders.
-	wantsMarked
-)
+// In place of the 0, a full taker of 31a23990 may ask for marked entries only. It is sent all, and refuses the others.
 
 const (
 	// A key is lost if another of its slot is named with its fingerprint. With the engine's four bytes, that
@@ -109,18 +103,12 @@ func (t *Transfer) nameKeys(slot uint16) (keys []namedKey) {
 }
 
 func (w *Window) appendOverlap(args [][]byte, keys []namedKey) [][]byte {
-	wants := uint64(wantsAll)
-	if w.Saved && w.t.eng.LeavesRowsToLenders() {
-		wants = wantsMarked
-		w.full.Store(true) // also if the answer is lost: the lender must save what it does not send
-	}
-
 	list := make([]byte, 0, len(keys)*fingerprintBytes)
 	for _, k := range keys {
 		list = binary.BigEndian.AppendUint32(list, uint32(k.fingerprint>>16))
 		list = binary.BigEndian.AppendUint16(list, uint16(k.fingerprint))
 	}
-	for _, n := range [...]uint64{uint64(w.slot), w.From.Ask, wants} {
+	for _, n := range [...]uint64{uint64(w.slot), w.From.Ask, 0} {
 		args = append(args, strconv.AppendUint(nil, n, 10))
 	}
 
@@ -169,8 +157,8 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 	mark := len(w.Buf)
 	w.Array(len(slots) / overlapFields)
 	for fields := range slices.Chunk(slots, overlapFields) {
-		var slot, ask, wants uint64
-		err := handoff.ParseNumbers(fields, &slot, &ask, &wants)
+		var slot, ask uint64
+		err := handoff.ParseNumbers(fields, &slot, &ask)
 		list := fields[overlapFields-1]
 		if err != nil || slot >= handoff.MaxSlots || len(list)%fingerprintBytes != 0 || len(list) > maxHave*fingerprintBytes {
 			w.Buf = w.Buf[:mark]
@@ -183,7 +171,7 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 		}
 
 		var reply []byte
-		for _, heat := range t.narrowExport(uint16(slot), handoff.Export{Peer: by, Ask: ask}, named, wants) {
+		for _, heat := range t.narrowExport(uint16(slot), handoff.Export{Peer: by, Ask: ask}, named) {
 			reply = binary.AppendUvarint(reply, uint64(heat))
 		}
 		w.Bulk(reply)
@@ -193,7 +181,7 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 }
 
 // narrowExport selects the entries of a slot that its taker wants, and returns the heat of the named ones.
-func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint64, wants uint64) []engine.Heat {
+func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint64) []engine.Heat {
 	out := t.outgoingOf(slot, to)
 	if out == nil {
 		return nil
@@ -210,7 +198,7 @@ func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint64, 
 			heats[i] = heat
 		}
 
-		if isNamed || (wants == wantsMarked && !heat.Marked()) {
+		if isNamed {
 			skipped = append(skipped, fingerprint)
 		} else {
 			sent = append(sent, fingerprint)

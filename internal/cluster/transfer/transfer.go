@@ -152,7 +152,7 @@ func (t *Transfer) table() *tables {
 // Import implements Slots.
 func (t *Transfer) Import(slot uint16, in handoff.Import) {
 	if in.Saved {
-		t.eng.NoteAbsence(engine.Restarting)
+		t.eng.KeepPlaceOfSaved()
 	}
 
 	if old := t.Window(slot); old != nil && in.Afresh {

@@ -23,6 +23,7 @@ var production = []struct {
 	{key: "replicas", value: "1", clusterOnly: true},
 	{key: "after-crash", value: AfterCrashKeep, clusterOnly: true},
 	{key: "restart-handover", value: "on", clusterOnly: true},
+	{key: "replica-rebuild", value: RebuildLazy, clusterOnly: true},
 	{key: "key-classes", value: SessionClass},
 	{key: "spared-collections", value: "10"},
 	{key: "takeover-after", value: "5s", clusterOnly: true},

@@ -14,12 +14,12 @@ func TestProfileIsOnlyOtherDefaults(t *testing.T) {
 	for name, c := range map[string]struct{ profiled, spelledOut Values }{
 		"cluster": {
 			Values{Addr: addr},
-			Values{Addr: addr, TakeoverAfter: 5 * time.Second, SteadyAfter: time.Minute, Replicas: 1, AfterCrash: AfterCrashKeep, KeyClasses: sessions, SparedCollections: 0.1},
+			Values{Addr: addr, TakeoverAfter: 5 * time.Second, SteadyAfter: time.Minute, Replicas: 1, AfterCrash: AfterCrashKeep, ReplicaRebuild: RebuildLazy, KeyClasses: sessions, SparedCollections: 0.1},
 		},
 		"no address": {Values{}, Values{KeyClasses: sessions, SparedCollections: 0.1}},
 		"all stated": {
-			Values{Addr: addr, TakeoverAfter: -1, SteadyAfter: -1, Replicas: NoReplicas, AfterCrash: AfterCrashFade, KeyClasses: []string{}, SparedCollections: 0.75},
-			Values{Addr: addr, TakeoverAfter: -1, SteadyAfter: -1, AfterCrash: AfterCrashFade, KeyClasses: []string{}},
+			Values{Addr: addr, TakeoverAfter: -1, SteadyAfter: -1, Replicas: NoReplicas, AfterCrash: AfterCrashFade, ReplicaRebuild: RebuildEager, KeyClasses: []string{}, SparedCollections: 0.75},
+			Values{Addr: addr, TakeoverAfter: -1, SteadyAfter: -1, AfterCrash: AfterCrashFade, ReplicaRebuild: RebuildEager, KeyClasses: []string{}},
 		},
 	} {
 		c.profiled.Profile = ProfileProduction

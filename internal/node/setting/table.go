@@ -51,6 +51,7 @@ type Values struct {
 	Replicas                   int
 	AfterCrash                 string
 	ReplicaMemory              float64
+	ReplicaRebuild             string
 	RefreshHints               string
 
 	Placement  string
@@ -280,6 +281,8 @@ func placementKeys(v *Values) []Key {
 			Usage: "what becomes of replicas when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for logins, locks and tag sets; should be the same on all nodes"},
 		{Name: "replica-memory", Default: "25", Example: "50", Kind: replicaMemory(&v.ReplicaMemory),
 			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys, if after-crash is keep; 50 holds one replica of everything"},
+		{Name: "replica-rebuild", Default: RebuildEager, Example: RebuildLazy, Kind: oneOfOrEmpty(&v.ReplicaRebuild, RebuildEager, RebuildGentle, RebuildLazy), serverDefault: true,
+			Usage: "how replicas are rebuilt while a member is away, if after-crash is keep: with eager, a full node evicts its own keys for them as soon as a member has crashed; with gentle it waits two minutes for that member, as for a silent or restarting one; lazy is gentle, and a node with room also waits up to 30 seconds for a member that has saved"},
 		{Name: "refresh-hints", Default: HintsAuto, Example: HintsAll, Kind: oneOf(&v.RefreshHints, HintsAuto, HintsAll, HintsOff), strict: true,
 			Usage: "which clients get one MOVED to the same node after a crash, so that they reload their slot table; auto leaves out those that may be redis-py, which would then skip nodes in SCAN and FLUSHALL"},
 	}

@@ -27,8 +27,6 @@ type Arrival struct {
 	// Lent says that its previous owner keeps it if it is not stored. Then nothing is gained by
 	// displacing an entry that is as hot, and it may be offered again.
 	Lent bool
-	// Saved says that it does so in a warm file, and that this node has had its copies.
-	Saved bool
 	// Redate is nil unless it comes from a node with another clock.
 	Redate Redate
 
@@ -70,7 +68,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy
-	} else if a.Lent && !a.Urgent && e.Full() && (e.waitsAtLender(&a) || !e.hasColder(p, e.worthOfArrival(p, &a))) {
+	} else if a.Lent && !a.Urgent && e.Full() && !e.hasColder(p, e.worthOfArrival(p, &a)) {
 		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
 	}
 	if how != outranked && e.Compressing() {
@@ -106,14 +104,6 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 			how = outranked
 		}
 	}
-}
-
-// LeavesRowsToLenders reports whether Saved arrivals without a mark are refused. The hot keys of a member that
-// restarts are here already, as its copies, and the others are safe in its warm file.
-func (e *Engine) LeavesRowsToLenders() bool { return e.Full() && e.KeepsReplicas() && e.shelters() }
-
-func (e *Engine) waitsAtLender(a *Arrival) bool {
-	return a.Saved && !a.Heat.Marked() && e.LeavesRowsToLenders()
 }
 
 // queueOfArrival returns the queue of a shaped write that has moved here.

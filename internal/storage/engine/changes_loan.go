@@ -9,15 +9,6 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 
-	switch {
-	case on:
-		s.countStandIn(st, true)
-	case s.served(e.place(slot)): // the lender has not returned
-		s.endStandIn(st)
-	default:
-		s.countStandIn(st, false)
-	}
-
 	st.lent = on
 	s.log.shedding = s.log.shedding && on
 }

@@ -48,7 +48,7 @@ func (s *shard) verify() error {
 	for i := range s.slots {
 		st := &s.slots[i]
 		n, bytes := held[i].Keys, held[i].Bytes
-		if err := s.verifyDirectory(i); err != nil {
+		if err := cmp.Or(s.verifyDirectory(i), st.verify(s.served(i))); err != nil {
 			return fmt.Errorf("shard %d slot %d: %w", s.id, s.slotNumber(i), err)
 		}
 		if n != st.keys || bytes != st.bytes {

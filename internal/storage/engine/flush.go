@@ -142,7 +142,7 @@ func (s *shard) detachEntries() (rest trash) {
 			st.dir.Store(nil)
 			s.setBlock(i, 0)
 		}
-		s.endStandIn(st)
+		s.setPromoted(st, 0)
 		st.keys = 0
 		st.bytes = 0
 		st.replicaVols = 0

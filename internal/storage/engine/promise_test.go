@@ -121,7 +121,7 @@ func TestIdleKeysOfAClassWereEvictedWithTheirCopies(t *testing.T) {
 	eachSite(t, Options{ReplicaShare: 0.25}, func(t *testing.T, s *site) {
 		s.logIn("s", 0, siteQuota)
 		s.flood(2 * siteKeys)
-		s.NoteAbsence(Leaving) // the share shrinks
+		s.NoteLeaving() // the share shrinks
 		s.flood(siteKeys / 2)
 
 		s.wantAll("s", lower, 0, siteQuota)

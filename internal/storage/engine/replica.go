@@ -74,7 +74,8 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	st.replica, st.replicaVols, s.sums.valid = on, 0, false
 	s.rebook(slot, on)
 	if on {
-		s.endStandIn(st)
+		st.reserve = false
+		s.setPromoted(st, 0)
 		s.replicaSlots++
 		if s.replicaTimes == nil {
 			s.replicaTimes = make([]replicaTimes, len(s.slots))
@@ -92,10 +93,12 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 		s.setHasReplicas(s.hasReplicas.Load() || st.keys > 0)
 		return
 	}
+	if s.e.KeepsReplicas() {
+		s.beginStandIn(st)
+	}
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
 		s.mergeQueue(replicas)
-		st.wasReplica = s.e.KeepsReplicas()
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {

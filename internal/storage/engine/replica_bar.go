@@ -119,9 +119,13 @@ func (s *shard) surveyReplicas() (bar rank.Bar, tinyBelow int64) {
 
 // hasRoomForReplica reports whether a copy can be stored without evicting another.
 func (e *Engine) hasRoomForReplica(size, now int64) bool {
+	if e.isLazy(now) {
+		return false
+	}
+
 	p := e.policy.Load()
 	limit := e.replicaLimit()
-	left := min(e.shareLeft(), limit-e.replicas.standIns.Load()) - e.replicas.bytes.Load() - size
+	left := min(e.shareOfRows(), limit-e.standInBytes()) - e.replicas.bytes.Load() - size
 	if trimmed := e.replicas.trimmedAt.Load(); trimmed != 0 && now-trimmed < crampedFor {
 		return p.evicts && left > limit/8
 	}
@@ -147,12 +151,20 @@ func (s *shard) wantsReplica(db DB, key []byte, h Heat, size, coming int64, marg
 	if e.isTiny(size) && (h.Used() || margin == refillMargin) { // unread ones are not worth asking for
 		return true
 	}
-	if !h.Marked() && e.refillsWait() {
+	if !h.Marked() && s.refillsWait(now) {
 		return false
 	}
-	if size > min(e.replicaLimit(), e.replicas.bytes.Load()+e.replicas.standIns.Load())*rank.HotPercent/100 {
+	if size > min(e.replicaLimit(), e.replicas.bytes.Load()+e.standInBytes())*rank.HotPercent/100 {
 		return false
 	}
 
-	return bar.Admits(h, margin)
+	return bar.Admits(h, margin) || (h.Used() && e.hasRoomForHot(size+coming))
+}
+
+// hasRoomForHot reports whether all copies together fall short of the hot part of the share. The bar only ranks
+// those that are here, so it would refuse keys that are as hot as they.
+func (e *Engine) hasRoomForHot(size int64) bool {
+	p := e.policy.Load()
+
+	return (p.evicts || p.volatile) && e.replicas.bytes.Load()+size < e.shareOfRows()*rank.HotPercent/100
 }

@@ -1,91 +1,156 @@
 package engine
 
-// When a member stops for a restart or falls silent, its copies here become served entries, the stand-ins. If their
-// part of the share were filled with other copies, a full node would evict as many of its own entries, which exist
-// nowhere else. So whatever its slots hold counts against the share, until they are copies again or the loan runs out:
-//
-//	the member      copies get                          refills bring
-//	restarts        what the stand-ins leave of it      logins, locks and keys that were used just now
-//	is silent       the same                            the hottest keys, since it may be dead
-//	has crashed     the whole share                     the hottest keys
-
-// Absence is what is known about a member whose slots this node serves.
-type Absence int32
-
-// The kinds of Absence.
-const (
-	Crashed Absence = iota
-	Silent
-	Restarting
-	// Leaving is said by a node of itself, and is final. Its copies are about to end, so they displace no entry.
-	Leaving
+import (
+	"math"
+	"sync/atomic"
 )
 
-// returnsWithin is after how many ms a member that is not back counts as Crashed.
-const returnsWithin = 120_000
+// When a member is away, its copies here become served entries, the stand-ins. If their part of the share were
+// filled with other copies, a full node would evict as many of its own entries, which exist nowhere else. And
+// the member is usually back soon, whether it has crashed, fallen silent or saved. So it keeps its place: copies
+// get only the memory that the other copies had before, and the hottest keys compete for that.
 
-// NoteAbsence says why a member is away. The latest word counts for all stand-ins.
-func (e *Engine) NoteAbsence(why Absence) {
-	if e.absence() != Leaving {
-		e.replicas.absentAt.Store(e.now())
-		e.replicas.absence.Store(int32(why))
+const (
+	// placeFor is for how many ms an absent member keeps its place.
+	placeFor = 120_000
+	// lazyFor is for how many ms Options.LazyRefills waits. Owners hear of its end with a heartbeat.
+	lazyFor = 20_000
+	// slackPart is the part of the memory, as a divisor, that the holes and arrivals of a takeover may need.
+	slackPart = 8
+)
+
+// absence is what the engine knows of absent members. The latest word counts for all of them.
+type absence struct {
+	// standIns is the sum of slotState.standInBytes. It matters only before until.
+	standIns atomic.Int64
+	// room is what copies had, or could have had without an eviction, before the first of them stood in.
+	room atomic.Int64
+	// until is when the place is given up, in ms.
+	until atomic.Int64
+	// lazyUntil is the time before which rows get no refill even if there is room, in ms.
+	lazyUntil atomic.Int64
+	// eager lets hot copies have the whole share all the same. Only cold ones wait then.
+	eager atomic.Bool
+	// leaving says that this node is the one to go, and is final.
+	leaving atomic.Bool
+}
+
+// KeepPlace says that a member is away from now on. With eager, served entries are evicted for copies of hot keys.
+func (e *Engine) KeepPlace(eager bool) {
+	e.absence.eager.Store(eager)
+	e.absence.until.Store(e.now() + placeFor)
+}
+
+// KeepPlaceOfSaved is KeepPlace for a member that has its entries in a warm file.
+func (e *Engine) KeepPlaceOfSaved() {
+	e.KeepPlace(false)
+	if e.lazyRefills {
+		e.absence.lazyUntil.Store(e.now() + lazyFor)
 	}
 }
 
-func (e *Engine) absence() Absence {
-	why := Absence(e.replicas.absence.Load())
-	if (why == Silent || why == Restarting) && e.now()-e.replicas.absentAt.Load() >= returnsWithin {
-		return Crashed
+// KeepsPlace reports whether the time of the last KeepPlace is still running.
+func (e *Engine) KeepsPlace() bool { return e.now() < e.absence.until.Load() }
+
+// NoteLeaving says that this node drains. Its copies are about to end, so they displace no entry.
+func (e *Engine) NoteLeaving() { e.absence.leaving.Store(true) }
+
+// EndStandIns gives the share back for the slots that are to stay here.
+func (e *Engine) EndStandIns(stays func(slot uint16) bool) {
+	if e.absence.standIns.Load() == 0 {
+		return
 	}
 
-	return why
+	for slot := range uint16(Slots) {
+		if stays(slot) {
+			s, st := e.hold(slot)
+			s.setPromoted(st, 0)
+			s.unlock()
+		}
+	}
 }
 
-// shareLeft is what stand-ins leave of replicaLimit.
+// standInBytes returns what stands in for members that keep their place.
+func (e *Engine) standInBytes() int64 {
+	bytes := e.absence.standIns.Load()
+	if bytes == 0 || !e.KeepsPlace() {
+		return 0
+	}
+
+	return bytes
+}
+
+// shareOfRows is the part of replicaLimit that refills of ordinary keys may fill. It can be negative.
+func (e *Engine) shareOfRows() int64 {
+	a := &e.absence
+	share := e.replicaLimit()
+
+	switch {
+	case !e.Evicts(): // copies could not get their memory back
+		return share
+	case a.leaving.Load():
+		return 0
+	case a.eager.Load() || !e.KeepsPlace():
+		return share
+	}
+
+	if standIns := a.standIns.Load(); standIns > 0 {
+		share = min(share, a.room.Load()) - standIns
+	}
+
+	return share - e.outside.Load() // what a move takes of the heap is at the cost of copies too
+}
+
+// shareLeft is how many bytes of copies a full engine keeps at present.
 func (e *Engine) shareLeft() int64 {
-	limit := e.replicaLimit()
-	why := e.absence()
-	if why == Crashed || !e.Evicts() {
-		return limit
+	rows := e.shareOfRows()
+	if rows >= e.replicaLimit() {
+		return rows
 	}
 
-	least := min(limit, e.promisedBytes(true)+limit/4) // the quarter is for new writes
-	if why == Leaving {
-		return least
-	}
-
-	// What the move takes of the heap is at the cost of copies too.
-	return max(limit-e.replicas.standIns.Load()-e.outside.Load(), least)
+	return max(rows, e.leastShare())
 }
 
-// refillsWait reports whether rows get no new copies, because a member will be back before those could be of use.
-func (e *Engine) refillsWait() bool {
-	why := e.absence()
+// leastShare is for keys of a high class, and has a quarter of the share for new writes, logins and locks.
+func (e *Engine) leastShare() int64 {
+	limit := e.replicaLimit()
 
-	return why == Leaving || (why == Restarting && e.replicas.standIns.Load() > 0)
+	return min(limit, e.promisedBytes(true)+limit/4)
+}
+
+// isLazy reports whether a member that has saved should be back before refills could be of use.
+func (e *Engine) isLazy(now int64) bool {
+	return now < e.absence.lazyUntil.Load() && e.absence.standIns.Load() > 0
+}
+
+// refillsWait reports whether even hot rows get no new copies.
+func (s *shard) refillsWait(now int64) bool {
+	e := s.e
+
+	// Arrivals would take each block that copies free for a refill, which would then evict served entries.
+	importing := s.windows > 0 && e.standInBytes() > 0
+
+	return importing || e.absence.leaving.Load() || e.isLazy(now) || e.shareOfRows() < e.leastShare()
 }
 
 // closeHolesOfStandIns frees a block by compacting sooner than usual. The share does not count the holes that
 // stand-ins and the copies among them leave, so the node's own entries would pay for those.
 func (s *shard) closeHolesOfStandIns() bool {
-	return s.e.replicas.standIns.Load() > 0 && s.e.absence() != Crashed && s.reclaim(strayShare)
+	return s.e.standInBytes() > 0 && !s.e.absence.eager.Load() && s.reclaim(strayShare)
 }
 
-// countStandIn says whether a slot that has been copies counts against the share.
-func (s *shard) countStandIn(st *slotState, on bool) {
-	if !st.wasReplica || st.standIn == on {
-		return
+// beginStandIn notes that the copies of a slot become ordinary entries. They are still charged as copies.
+func (s *shard) beginStandIn(st *slotState) {
+	e := s.e
+	if e.absence.standIns.Load() == 0 {
+		e.absence.room.Store(e.replicas.bytes.Load() + max(e.Unused()-e.ceiling.Load()/slackPart, 0))
 	}
 
-	st.standIn = on
-	if on {
-		s.e.replicas.standIns.Add(st.bytes)
-	} else {
-		s.e.replicas.standIns.Add(-st.bytes)
-	}
+	s.setPromoted(st, uint32(min(st.bytes, math.MaxUint32)))
 }
 
-func (s *shard) endStandIn(st *slotState) {
-	s.countStandIn(st, false)
-	st.wasReplica = false
+func (s *shard) setPromoted(st *slotState, bytes uint32) {
+	before := st.standInBytes()
+	st.promoted = bytes
+	s.e.absence.standIns.Add(st.standInBytes() - before)
 }

@@ -8,10 +8,9 @@ func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 	const unreadForAMinute = Heat(60)
 
 	for name, end := range map[string]func(h *holder){
-		"the loan runs out": func(h *holder) { h.SetLent(slot, false) },
+		"the member is replaced": func(h *holder) { h.EndStandIns(func(uint16) bool { return true }) },
 		"the lender returns": func(h *holder) {
 			h.SetServing(slot, false)
-			h.SetLent(slot, false)
 			h.SetReserve(slot, true)
 			if h.ReplicaAppetite().Spare {
 				h.t.Error("the share is back before the entries have been fetched")
@@ -22,7 +21,7 @@ func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newHolderOfSlot(t, slot, standIns)
 			h.SetReplica(slot, false)
-			h.SetLent(slot, true)
+			h.KeepPlace(false)
 			h.SetServing(slot, true)
 			before := h.Stats().ServedKeys
 			h.copy(0, shareKeys, unreadForAMinute, true)
@@ -47,11 +46,8 @@ func TestHotCopiesAndTheHeapEvictedOwnEntriesInARestart(t *testing.T) {
 
 	for name, begin := range map[string]func(h *holder){
 		"the owner is back from a restart in place": func(h *holder) { h.SetReserve(slot, true) },
-		"this node stops": func(h *holder) { h.NoteAbsence(Leaving) },
-		"the owner is frozen": func(h *holder) {
-			h.NoteAbsence(Silent)
-			h.SetLent(slot, true)
-		},
+		"this node stops":     func(h *holder) { h.NoteLeaving() },
+		"the owner is frozen": func(h *holder) { h.KeepPlace(false) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHolderOfSlot(t, slot, standIns)
@@ -111,5 +107,27 @@ func TestStepsOfATakeoverLeftSegmentsHalfEmpty(t *testing.T) {
 
 	if blocks := (h.used.Load() - before) >> h.arena.BlockShift; blocks > steps+steps/4 {
 		t.Errorf("%d copies take %d blocks", steps, blocks)
+	}
+}
+
+func TestWritesToStandInsPushedCopiesOut(t *testing.T) {
+	const slot = 0
+
+	h := newHolderOfSlot(t, slot, shareKeys/5)
+	h.copy(0, shareKeys*4/5, hottest, false)
+	h.KeepPlace(false)
+	h.SetServing(slot, true)
+	before := h.Stats().ReplicaKeys
+
+	for i := range 2 * shareKeys {
+		hold(h.Engine, slot, func(tx *Txn) {
+			if err := tx.Set(keyFor(shareKeys+i), make([]byte, shareValue), 0); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+
+	if after := h.Stats().ReplicaKeys; after < before*9/10 {
+		t.Errorf("%d of %d copies are left", after, before)
 	}
 }

@@ -42,14 +42,10 @@ const (
 // replicaTotals is what the engine knows of the copies in all shards.
 type replicaTotals struct {
 	bytes     atomic.Int64 // their charges
-	standIns  atomic.Int64 // bytes: replica_loan.go
 	trimmedAt atomic.Int64 // ms: when they last had to make room
 	evictions atomic.Int64 // see EvictedReplicas
 	evictedAt atomic.Int64 // the same
 	survey    replicaSurvey
-
-	absence  atomic.Int32 // see NoteAbsence
-	absentAt atomic.Int64 // ms
 }
 
 // KeepsReplicas reports whether copies have a share of the memory.
@@ -69,11 +65,12 @@ func (e *Engine) replicasExceed() bool {
 
 // chargeSlot adds to the bytes of a slot.
 func (s *shard) chargeSlot(st *slotState, bytes int64) {
+	standIns := st.standInBytes()
 	st.bytes += bytes
 	if st.replica {
 		s.chargeReplicas(bytes)
-	} else if st.standIn {
-		s.e.replicas.standIns.Add(bytes)
+	} else if st.promoted != 0 {
+		s.e.absence.standIns.Add(st.standInBytes() - standIns)
 	}
 }
 

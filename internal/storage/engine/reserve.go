@@ -7,13 +7,12 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 
-	if on && st.wasReplica {
-		e.NoteAbsence(Restarting)
-		s.countStandIn(st, true) // a loan is on its way back
-	} else if !on && st.reserve {
-		s.endStandIn(st)
+	if !on {
+		s.setPromoted(st, 0)
+	} else if st.promoted != 0 {
+		e.KeepPlace(false) // stand-ins are on their way back, and will be copies again
 	}
-	st.reserve = on
+	st.reserve = on && !st.replica
 }
 
 func (st *slotState) takesCopies() bool { return st.replica || st.reserve }

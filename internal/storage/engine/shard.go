@@ -82,29 +82,6 @@ type shardState struct {
 	vaultVictims int // see vaultTurns
 }
 
-// slotState is what a slot has beside its cell.
-type slotState struct {
-	dir     atomic.Pointer[directory] // of a slot with several pages
-	keys    int64                     // entries
-	bytes   int64                     // sum of their charges
-	winFull bool                      // the last window ended because its filter was full
-	replica bool                      // its entries are copies: replica.go
-	reserve bool                      // it takes copies without being a replica: reserve.go
-	lent    bool                      // see SetLent
-
-	wasReplica bool // its copies have become ordinary entries
-	standIn    bool // and it counts against their share: replica_loan.go
-
-	losses uint16 // how often it has ceased to be served: purge.go
-
-	replicaVols int32 // of a replica slot, entries with a deadline
-
-	withheld int64 // entries that were written before are not served; 0: all are
-	doubted  int64 // entries that were written before may be out of date: doubt.go
-
-	win *window // nil = no import window is open
-}
-
 // emptyStamp is the published age of a shard without segments.
 const emptyStamp = math.MaxInt64
 

@@ -63,18 +63,38 @@ func TestRestartOfAFullNodeMovedAllItsEntries(t *testing.T) {
 		pass(5 * time.Second)
 		h.check()
 
-		moved := uint64(0)
-		for _, name := range []string{"a", "b", "c"} {
-			moved += s.Get(name).Node.Transfer().Figures().Moved
-		}
+		moved := s.Get("a").Node.Transfer().Figures().Moved
 		_, _, after := s.Net.Traffic()
-		t.Logf("%d keys moved; %d bytes between the nodes; %d of %d keys are left", moved, after-before, h.servedKeys(), keys)
+		t.Logf("%d keys moved back; %d bytes between the nodes; %d of %d keys are left", moved, after-before, h.servedKeys(), keys)
 
 		if moved > written {
-			t.Errorf("%d keys have moved, and only %d were written", moved, written)
+			t.Errorf("%d keys have moved back, and only %d were written", moved, written)
 		}
-		if h.servedKeys() < keys*98/100 {
+		if h.servedKeys() < keys*93/100 { // rows that move displace colder ones
 			t.Errorf("%d of %d keys are left", h.servedKeys(), keys)
+		}
+	})
+}
+
+// The hot rows are more than the copies can hold.
+func TestStopOfAFullNodeMovesHotRowsButNotColdOnes(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		h := newFullWithCopies(t, s, func(o *node.Options) {
+			o.WarmDir = dir
+			o.ReplicaMemory = 0.05
+		})
+		h.heatUp(900)
+		keys := h.servedKeys()
+
+		h.drain("a")
+		h.check()
+
+		// Had the cold rows displaced as many of the others' keys, a third would be missing now.
+		h.join("a", "b")
+		t.Logf("%d of %d keys are left", h.servedKeys(), keys)
+		if h.servedKeys() < keys*80/100 {
+			t.Error("want 80 per cent")
 		}
 	})
 }

@@ -71,19 +71,19 @@ func dieRefusing(s *Sim, name string) {
 	}
 }
 
-// After the first crash a survivor holds only about 300 copies, because its stand-ins take a part of the share.
+// After a silent death a survivor holds only about 300 copies, because its stand-ins take a part of the share.
 // The hot keys of the other must stay well below rank.HotPercent of those. Otherwise the bar for copies falls
 // among them, and lots decide which are kept.
 func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
 	silently := func(s *Sim, name string) { die(s, name) }
 
 	for _, c := range []twoCrashes{ // the engine's tests try all policies
-		{"s3fifo", 1, "refusing", dieRefusing},
-		{"s3fifo", 1, "silent", silently},
-		{"lfu", 2, "refusing", dieRefusing},
-		{"lfu", 2, "silent", silently},
-		{"volatile-lru", 1, "refusing", dieRefusing},
-		{"volatile-lru", 1, "silent", silently},
+		{"s3fifo", 1, "refusing", dieRefusing, 400},
+		{"s3fifo", 1, "silent", silently, 200},
+		{"lfu", 2, "refusing", dieRefusing, 400},
+		{"lfu", 2, "silent", silently, 200},
+		{"volatile-lru", 1, "refusing", dieRefusing, 400},
+		{"volatile-lru", 1, "silent", silently, 200},
 	} {
 		t.Run(c.policy+"/"+c.form, func(t *testing.T) { simulate(t, c.play) })
 	}
@@ -94,16 +94,15 @@ type twoCrashes struct {
 	replicas int
 	form     string
 	crash    func(s *Sim, name string)
+	hotKeys  int
 }
 
 func (c twoCrashes) play(t *testing.T, s *Sim) {
-	const hotKeys = 200
-
 	h := newFullWithCopies(t, s, func(o *node.Options) {
 		o.Policy = c.policy
 		o.Replicas = c.replicas
 	})
-	h.heatUp(hotKeys)
+	h.heatUp(c.hotKeys)
 
 	copies := int64(0)
 	for _, n := range s.Nodes {
@@ -125,7 +124,7 @@ func (c twoCrashes) play(t *testing.T, s *Sim) {
 		c.crash(s, victim)
 		s.Settled(everySlot()...)
 
-		if left := h.hotLeft(); left != hotKeys {
+		if left := h.hotLeft(); left != c.hotKeys {
 			t.Errorf("after the crash of %s, %d of %d hot keys are left", victim, left, len(h.hot))
 		}
 	}

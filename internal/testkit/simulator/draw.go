@@ -39,6 +39,7 @@ func Draw(seed uint64) Script {
 	if seed%3 == 2 {
 		d.drawFailovers()
 		d.addPressure()
+		d.addRebuild(seed)
 		d.addCompression(seed)
 		d.addSlowness(seed)
 		d.addClass(seed)

@@ -67,6 +67,7 @@ func (w *world) setUp(a Act) bool {
 		w.tb.Fatalf("%s: after-crash is %q; allowed: fade, keep", a, mode)
 	}
 	w.keep = mode == "keep"
+	w.rebuild = a.Options["rebuild"]
 	w.classes = a.Options["classes"] == "yes"
 
 	w.takeover = a.Options["takeover"]

@@ -24,6 +24,7 @@ func (w *world) newerOptions(o *node.Options, m *machine) {
 	}
 	if w.keep {
 		o.AfterCrash = "keep"
+		o.ReplicaRebuild = w.rebuild
 	}
 	if m.site.accepted != m.site.secret {
 		o.AcceptedSecrets = []string{secretOf(m.site.accepted)}

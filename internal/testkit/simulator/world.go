@@ -69,6 +69,7 @@ type world struct {
 	machines map[string]*machine
 	replicas int
 	keep     bool   // after-crash
+	rebuild  string // replica-rebuild
 	takeover string // see takesOverQuickly
 	classes  bool   // all keys have a class, and only the cold ones exceed their quota
 	compress string // when nodes compress; "": never
