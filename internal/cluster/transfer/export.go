@@ -395,9 +395,8 @@ func (t *Transfer) choose(slot uint16, most, bytes int, hot bool) (keys [][]byte
 // importer counts what is kept for, and given to, one process.
 type importer struct {
 	id          uint64
-	slots, done int
-	left        map[uint16]*loan     // the slots that are exported; nil for one whose entries are given
-	outgoing    map[uint16]*outgoing // the same slots
+	slots       int                  // ever exported to it
+	outgoing    map[uint16]*outgoing // the slots that are exported
 	hot         handoff.Set          // those of them whose hot keys have not been sent
 	keys, bytes uint64
 	had         uint64
@@ -423,13 +422,12 @@ func (t *Transfer) beginExport(slot uint16, c handoff.Export, l *loan) {
 	g := t.importers[to]
 	if g == nil {
 		t.changes++
-		g = &importer{id: t.changes, started: time.Now(), left: map[uint16]*loan{}, outgoing: map[uint16]*outgoing{}}
+		g = &importer{id: t.changes, started: time.Now(), outgoing: map[uint16]*outgoing{}}
 		t.importers[to] = g
 	}
 	g.slots++
 	g.had += had
-	g.left[slot] = l
-	g.outgoing[slot] = new(outgoing)
+	g.outgoing[slot] = &outgoing{loan: l}
 	g.hot.Add(slot)
 	t.table().exported[slot].Store(&c)
 }
@@ -442,13 +440,9 @@ func (t *Transfer) endExport(to handoff.Peer, slot uint16) {
 	if g == nil {
 		return
 	}
-	if _, ok := g.left[slot]; ok {
-		delete(g.left, slot)
-		delete(g.outgoing, slot)
-		g.hot.Remove(slot)
-		g.done++
-	}
-	if len(g.left) == 0 {
+	delete(g.outgoing, slot)
+	g.hot.Remove(slot)
+	if len(g.outgoing) == 0 {
 		delete(t.importers, to)
 	}
 }

@@ -17,6 +17,8 @@ const looksPerKey = 16
 
 // outgoing is how far RC.BATCH has come with an exported slot. One call at a time uses it.
 type outgoing struct {
+	loan *loan // nil if its entries are given; never replaced
+
 	passes   engine.Passes
 	stayed   int64 // entries that were sent and not removed
 	again    bool  // entries may lie behind the passes
@@ -154,7 +156,7 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 
 	t.mu.Lock()
 	p.out = g.outgoing[slot]
-	p.keeps = g.left[slot] != nil
+	p.keeps = p.out != nil && p.out.loan != nil
 	exported := p.out != nil && t.exported(slot, to)
 	t.mu.Unlock()
 	if !exported {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -27,7 +28,7 @@ const (
 	// before it repeats a command.
 	slowAnswer = time.Millisecond
 	// flightTimeout is how long an answer may come late and still be of use.
-	flightTimeout = time.Second
+	flightTimeout = timing.Answer
 	// maxFlights bounds the keys of one slot that are under way; beyond it a key
 	// counts as absent.
 	maxFlights = 4096
@@ -193,47 +194,67 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 	ctx, cancel := context.WithTimeout(t.ctx, flightTimeout)
 	defer cancel()
 	defer w.land(fs)
-	var absent [][]byte
-	for rest := fs; len(rest) > 0; {
-		keys := make([][]byte, len(rest))
-		for i, f := range rest {
-			keys[i] = f.key
+
+	keys := make([][]byte, len(fs))
+	for i, f := range fs {
+		keys[i] = f.key
+	}
+
+	got, err := t.takeKeys(ctx, w.src, w, keys, fs[0].sent)
+	t.figures.pulled.Add(got.added)
+	switch {
+	case errors.Is(err, errNotExported):
+		if w.awaitBatch(ctx) {
+			t.fetchQueued(ctx, w, slices.Concat(got.absent, got.unanswered))
+			w.drain(true)
 		}
+	case err != nil:
+		t.figures.failures.Add(1)
+		w.src.mute()
+	case len(got.unanswered) == 0:
+		t.figures.misses.Add(uint64(len(got.absent)))
+		if len(got.absent) > 0 && w.awaitBatch(ctx) {
+			w.mark(t.fetchQueued(ctx, w, got.absent)...)
+		}
+	}
+}
+
+// taken is what became of the keys that one source was asked for.
+type taken struct {
+	added      uint64
+	absent     [][]byte
+	refused    [][]byte // its value was not stored; another source may have a later one
+	unanswered [][]byte // after an error, or at the end of the time
+}
+
+// takeKeys asks a source for keys, again for those that it cannot give yet, and adds them. Requests have waited since began.
+func (t *Transfer) takeKeys(ctx context.Context, from *source, w *Window, keys [][]byte, began time.Time) (got taken, _ error) {
+	for got.unanswered = keys; len(keys) > 0; keys = got.unanswered {
 		at := t.eng.Now() // what remains of a TTL counts from before the answer
-		got, f, err := w.callForEntries(ctx, "RC.TAKE", keys)
-		if errors.Is(err, errNotExported) {
-			if w.awaitBatch(ctx) {
-				t.fetchQueued(ctx, w, slices.Concat(absent, keys))
-				w.drain(true)
-			}
-			return
+		reply, f, err := from.callForEntries(ctx, "RC.TAKE", []uint64{uint64(w.slot), t.o.Boot, w.From.Ask}, keys...)
+		if err != nil || len(reply.Elems) != len(keys) {
+			return got, cmp.Or(err, errBadBatch)
 		}
-		if err != nil || len(got.Elems) != len(rest) {
-			t.figures.failures.Add(1)
-			w.src.mute()
-			return
-		}
-		w.src.answered(time.Since(fs[0].sent))
-		var later []*flight
-		for i, e := range got.Elems {
-			switch {
-			case e.IsNull():
-				absent = append(absent, keys[i])
-			case len(e.Elems) != int(f): // LATER
-				later = append(later, rest[i])
-			case t.addWhole(ctx, w, entryOf(keys[i], e.Elems), at) == engine.Added:
-				t.figures.pulled.Add(1)
+		from.answered(time.Since(began))
+
+		got.unanswered = nil
+		for i, e := range reply.Elems {
+			if e.IsNull() {
+				got.absent = append(got.absent, keys[i])
+			} else if len(e.Elems) != int(f) { // LATER
+				got.unanswered = append(got.unanswered, keys[i])
+			} else if r := t.addWhole(ctx, w, entryOf(keys[i], e.Elems), at); r == engine.Added {
+				got.added++
+			} else if r != engine.Incomplete {
+				got.refused = append(got.refused, keys[i])
 			}
 		}
-		if len(later) == len(rest) && !await.Sleep(ctx, laterWait) {
-			return
+		if len(got.unanswered) == len(keys) && !await.Sleep(ctx, laterWait) {
+			break
 		}
-		rest = later
 	}
-	t.figures.misses.Add(uint64(len(absent)))
-	if len(absent) > 0 && w.awaitBatch(ctx) {
-		w.mark(t.fetchQueued(ctx, w, absent)...)
-	}
+
+	return got, nil
 }
 
 // awaitBatch waits until nothing that the source has handed over before is still

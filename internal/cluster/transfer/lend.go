@@ -32,8 +32,8 @@ type loan struct {
 func (t *Transfer) loanOf(slot uint16, to handoff.Peer) *loan {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if g := t.importers[to]; g != nil {
-		return g.left[slot]
+	if g := t.importers[to]; g != nil && g.outgoing[slot] != nil {
+		return g.outgoing[slot].loan
 	}
 	return nil
 }

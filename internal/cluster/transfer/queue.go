@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // After restarts, parts of a slot can wait at several nodes. The slot imports from one source at
@@ -69,38 +68,9 @@ func (t *Transfer) unqueue(gone func(handoff.Peer) bool) {
 func (t *Transfer) fetchQueued(ctx context.Context, w *Window, keys [][]byte) (absent [][]byte) {
 	for _, next := range t.imports(w.slot) {
 		if next != w && len(keys) > 0 {
-			keys = t.fetchAhead(ctx, next, keys)
+			got, _ := t.takeKeys(ctx, &source{t: t, peer: next.From.Peer}, next, keys, time.Now()) // an error leaves its keys unanswered
+			keys = append(got.absent, got.refused...)
 		}
 	}
 	return keys
-}
-
-// fetchAhead asks one queued source, and returns the keys for which it has no value to give.
-func (t *Transfer) fetchAhead(ctx context.Context, w *Window, keys [][]byte) (absent [][]byte) {
-	from := &source{t: t, peer: w.From.Peer}
-	for len(keys) > 0 {
-		at := t.eng.Now()
-		got, f, err := from.callForEntries(ctx, "RC.TAKE", []uint64{uint64(w.slot), t.o.Boot, w.From.Ask}, keys...)
-		if err != nil || len(got.Elems) != len(keys) {
-			return absent
-		}
-		var later [][]byte
-		for i, e := range got.Elems {
-			switch {
-			case !e.IsNull() && len(e.Elems) != int(f):
-				later = append(later, keys[i])
-			case e.IsNull():
-				absent = append(absent, keys[i])
-			default:
-				if r := t.addWhole(ctx, w, entryOf(keys[i], e.Elems), at); r != engine.Added && r != engine.Incomplete {
-					absent = append(absent, keys[i])
-				}
-			}
-		}
-		if len(later) == len(keys) && !await.Sleep(ctx, laterWait) {
-			break
-		}
-		keys = later
-	}
-	return absent
 }

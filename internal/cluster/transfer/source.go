@@ -22,7 +22,7 @@ const (
 	maxHave      = 1 << 16 // keys of a slot that the source is told of
 	haveSlots    = 16      // that it is told of at the same time
 	hotEach      = 16      // keys of every slot that RC.TAKEMANY brings before all others
-	batchTimeout = 5 * time.Second
+	batchTimeout = timing.Call
 	retryMin     = 50 * time.Millisecond
 	tellTries    = 12
 )

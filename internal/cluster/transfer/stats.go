@@ -68,7 +68,7 @@ func (t *Transfer) Figures() Figures {
 	defer t.mu.Unlock()
 	out.PullShare = t.sample.share
 	for _, g := range t.importers {
-		out.Exported += len(g.left)
+		out.Exported += len(g.outgoing)
 		out.HotExported += g.hot.Len()
 	}
 	return out
@@ -94,7 +94,7 @@ func (t *Transfer) Changes() (out []Change) {
 		out = append(out, c)
 	}
 	for p, g := range t.importers {
-		c := Change{ID: g.id, Kind: Exporting, Peer: p.ID, Slots: g.slots, SlotsDone: g.done, Keys: g.keys, Bytes: g.bytes,
+		c := Change{ID: g.id, Kind: Exporting, Peer: p.ID, Slots: g.slots, SlotsDone: g.slots - len(g.outgoing), Keys: g.keys, Bytes: g.bytes,
 			Started: g.started, LeftKeys: g.had - min(g.had, g.keys), Rate: g.speed.of(now)}
 		out = append(out, c)
 	}
