@@ -81,7 +81,7 @@ func TestClusterCommands(t *testing.T) {
 	contains(t, shape(clusterCmd(t, addrs[1], "status")), "cluster ringcache\n", "\nstate ok\nmembers 2, 2 own slots\nslots 16384 owned, 16384 served\nview HASH, epoch N\nkeys ",
 		"reads 0 hits/s, 0 misses/s\npins 0 slots\nchanges 0\n")
 	why, _ := runTo(t, exitOK, command(t, nil, "why", "user:42", "--addr", addrs[1]))
-	contains(t, shape(why), "has not been written since the start at TIME", "cause never_written (certain)\nslot 15880 on ADDR\n")
+	contains(t, shape(why), "has not been written since the start at TIME", "cause never_written (certain)\nslot 15880 on ADDR\n", "state served on ADDR\n")
 	list := shape(clusterCmd(t, addrs[0], "nodes"))
 	contains(t, list, "ID ADDR STATE HEALTH WEIGHT SLOTS SHARE KEYS MEMORY COMMANDS/S MISSES/S CLIENTS UP ZONE VERSION\n", "ID ADDR active alive 1 ")
 	if n := strings.Count(list, "\n"); n != 3 {

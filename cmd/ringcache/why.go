@@ -54,6 +54,9 @@ func printWhy(w io.Writer, v controlapi.Why) {
 		fmt.Fprintf(w, "expires\tin %s\n", away(v.Deadline))
 	}
 	fmt.Fprintf(w, "records\treach back %s\n", away(v.Since))
+	for _, s := range v.States {
+		fmt.Fprintf(w, "state\t%s on %s\n", s.State, s.Node)
+	}
 	if len(v.Silent) > 0 {
 		fmt.Fprintf(w, "no answer\t%s\n", strings.Join(v.Silent, ", "))
 	}

@@ -100,11 +100,12 @@ func (c *copies) displaceCopies(p *published) (waiting bool) {
 		return waiting
 	}
 
-	c.n.barrier.DisplaceCopies(func(slot uint16, of handoff.Peer) bool {
+	belongHere := func(slot uint16, of handoff.Peer) bool {
 		var room [topology.MaxReplicas]int
 
 		return !unfed[of.ID] || slices.ContainsFunc(p.view.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
-	})
+	}
+	c.n.barrier.With(func(b *handoff.Barrier) { b.DisplaceCopies(belongHere) })
 
 	return waiting
 }

@@ -183,7 +183,7 @@ func (c *copies) flushCopies() {
 	c.n.barrier.Close() // no slot is opened any more
 	var births map[uint16]int64
 	stop := func() {
-		births = c.n.barrier.Sealable()
+		c.n.barrier.With(func(b *handoff.Barrier) { births = b.Sealable() })
 		for slot := range uint16(ring.Slots) {
 			c.n.eng.SetServing(slot, false)
 		}

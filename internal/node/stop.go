@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -39,7 +40,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	// A node that was removed for good lends nothing: what the others refuse would be lost to them.
 	lends := n.savesEntries() && !n.control.Removed()
 	if n.savesEntries() {
-		n.barrier.Keep(lends)
+		n.barrier.With(func(b *handoff.Barrier) { b.Keep(lends) })
 	}
 	why, err := n.steps.Drain(ctx)
 	if err == nil {

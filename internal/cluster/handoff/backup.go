@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -48,9 +47,6 @@ func (k backup) isFor(p Peer) bool { return k.taker == p || slices.Contains(k.he
 // The giver stands in the place of an Ask, since the taker may ask many times for one move.
 func backupExport(other, giver Peer) Export { return Export{other, giver.Process()} }
 
-// isBackup tells whether the entries of a slot are a backup and nothing else.
-func (c *Copies) isBackup(slot uint16) bool { return c.tags[slot].Load()&backupCopy != 0 }
-
 // mayBackUp tells whether the copies of a slot can stand for the entries of their process.
 func (b *Barrier) mayBackUp(slot uint16, giver Peer) bool {
 	_, exported := b.exported[slot]
@@ -60,9 +56,6 @@ func (b *Barrier) mayBackUp(slot uint16, giver Peer) bool {
 
 // setBackup notes the state of a backup, and lets its taker fetch from it if that is safe.
 func (b *Barrier) setBackup(slot uint16, k backup) {
-	if b.backups == nil {
-		b.backups = map[uint16]backup{}
-	}
 	b.backups[slot] = k
 
 	if b.trusts(k) {
@@ -70,13 +63,13 @@ func (b *Barrier) setBackup(slot uint16, k backup) {
 		for _, p := range k.fetchers() {
 			to = append(to, backupExport(p, k.giver))
 		}
-		b.moves.StandBy(slot, to)
+		b.o.Moves.StandBy(slot, to)
 	}
 }
 
 // trusts tells whether a backup may replace its giver. Fetched entries do not fade, so one that may
 // lack the last changes will do only where copies would not fade either.
-func (b *Barrier) trusts(k backup) bool { return k.taker != Peer{} && (k.complete || b.keepsCopies) }
+func (b *Barrier) trusts(k backup) bool { return k.taker != Peer{} && (k.complete || b.o.KeepCopies) }
 
 // backUp follows an agreement to a taker that is not the process of the slot's copies.
 func (b *Barrier) backUp(slot uint16, taker Peer) {
@@ -85,7 +78,7 @@ func (b *Barrier) backUp(slot uint16, taker Peer) {
 	case !known:
 		giver, ok := b.copies.Of(slot)
 		if ok && giver.ID != taker.ID && b.mayBackUp(slot, giver) && b.isSteady(taker) {
-			b.copies.tags[slot].Or(backupCopy | passingCopy)
+			b.enter(slot, Passing)
 			b.setBackup(slot, backup{giver: giver, taker: taker, since: b.now()})
 		}
 	case taker == k.giver || !b.isSteady(taker):
@@ -94,17 +87,33 @@ func (b *Barrier) backUp(slot uint16, taker Peer) {
 		k.taker = taker
 		b.setBackup(slot, k)
 	case !k.isFor(taker):
-		b.copies.tags[slot].And(^uint32(passingCopy))
+		b.callOff(slot)
 		k.overtaken = true
 		k.heirs = append(k.heirs, taker)
 		b.setBackup(slot, k)
 	}
 }
 
+// callOff notes that the move for which a backup was made will not end as it began.
+func (b *Barrier) callOff(slot uint16) {
+	if b.state(slot) == Passing {
+		b.enter(slot, CalledOff)
+	}
+}
+
+// revive lets the backup of a vanished giver take over like any copies.
+func (b *Barrier) revive(slot uint16) {
+	if b.state(slot).isBackup() && b.copies.sender(slot) == b.backups[slot].giver {
+		// Reads must not see the keys that a final sync has named.
+		revived := holding{state: Replica, sender: b.copies.holding(slot).sender}
+		b.transition(slot, revived, func() { b.slots.RemoveKeys(slot, b.inSync[slot].lagging) })
+	}
+}
+
 // PassCopies takes the word of a process that it has given a slot up, and has sent all of its changes.
 // That may come before this node has heard from the taker.
 func (b *Barrier) PassCopies(giver Peer, slot uint16) {
-	if sender, ok := b.copies.sender(slot); !ok || sender != giver {
+	if b.copies.sender(slot) != giver {
 		return
 	}
 
@@ -118,39 +127,28 @@ func (b *Barrier) PassCopies(giver Peer, slot uint16) {
 	}
 
 	k.complete = true
-	b.copies.tags[slot].Or(backupCopy | unclaimedCopy)
+	b.enter(slot, Backup)
 	b.setBackup(slot, k)
 }
 
 // listBackups returns those that an asker may rely on, by the processes of their givers.
-func (b *Barrier) listBackups(q *Request) []Exported {
+func (b *Barrier) listBackups(q *Request) []ExportedSlots {
 	return b.backupsByGiver(q, func(_ uint16, k backup) bool { return k.taker == q.From && !k.overtaken })
 }
 
-func (b *Barrier) backupsByGiver(q *Request, chosen func(slot uint16, k backup) bool) (list []Exported) {
-	byGiver := map[uint64]*Set{}
+func (b *Barrier) backupsByGiver(q *Request, chosen func(slot uint16, k backup) bool) []ExportedSlots {
+	byGiver := slotsByAsk{}
 	for slot := range SlotsOf(q.Ranges) {
-		k, known := b.backups[slot]
-		if !known || !chosen(slot, k) {
-			continue
+		if k, known := b.backups[slot]; known && chosen(slot, k) {
+			byGiver.add(k.giver.Process(), slot)
 		}
-
-		giver := k.giver.Process()
-		if byGiver[giver] == nil {
-			byGiver[giver] = new(Set)
-		}
-		byGiver[giver].Add(slot)
 	}
 
-	for _, giver := range slices.Sorted(maps.Keys(byGiver)) {
-		list = append(list, Exported{giver, byGiver[giver].Ranges()})
-	}
-
-	return list
+	return byGiver.list()
 }
 
 // noteBackups keeps what a member says of its backups until their slots are merged.
-func (b *Barrier) noteBackups(holder Peer, list []Exported) {
+func (b *Barrier) noteBackups(holder Peer, list []ExportedSlots) {
 	for _, some := range list {
 		for slot := range SlotsOf(some.Ranges) {
 			offer := Export{holder, some.Ask}
@@ -189,7 +187,7 @@ func (b *Barrier) rescues(slot uint16) bool {
 func (b *Barrier) forgetBackup(slot uint16) {
 	if _, known := b.backups[slot]; known {
 		delete(b.backups, slot)
-		b.moves.StandBy(slot, nil)
+		b.o.Moves.StandBy(slot, nil)
 	}
 }
 
@@ -198,7 +196,7 @@ func (b *Barrier) endBackup(slot uint16) {
 	giver := b.backups[slot].giver
 	b.forgetBackup(slot)
 
-	if sender, ok := b.copies.sender(slot); ok && (sender == giver || b.copies.isBackup(slot)) {
+	if b.copies.sender(slot) == giver || b.state(slot).isBackup() {
 		b.dropCopies(slot)
 	}
 }
@@ -207,7 +205,7 @@ func (b *Barrier) endBackup(slot uint16) {
 func (b *Barrier) reviewBackups() {
 	for slot, k := range b.backups {
 		if !b.Owns(k.taker, slot) || !b.alive(k.giver) {
-			b.copies.tags[slot].And(^uint32(passingCopy))
+			b.callOff(slot)
 		}
 
 		switch {
@@ -217,7 +215,7 @@ func (b *Barrier) reviewBackups() {
 			// A giver that died before its last word may never have given the slot up. Then its copies
 			// have to take over as after any crash. If it has, they give way to the taker's branch.
 			if !k.complete && !k.overtaken {
-				b.copies.tags[slot].And(^uint32(backupCopy))
+				b.revive(slot)
 			}
 
 			k.overtaken = true
@@ -250,12 +248,11 @@ func (b *Barrier) expireBackups() {
 // claim has to come again; "" if it may go ahead.
 func (b *Barrier) claimBackup(taker Peer, slot uint16) string {
 	k, known := b.backups[slot]
-	sender, _ := b.copies.sender(slot)
 
 	switch {
-	case !known || !k.isFor(taker) || sender != k.giver:
+	case !known || !k.isFor(taker) || b.copies.sender(slot) != k.giver:
 	case k.complete || b.rescues(slot):
-		b.reserve(slot, taker, secondCopy)
+		b.reserve(slot, taker, true)
 	case b.now().Sub(k.since) < lastChangesWait:
 		return "the last changes of the previous owner are on their way"
 	}

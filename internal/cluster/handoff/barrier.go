@@ -68,9 +68,8 @@ type Barrier struct {
 	opening   func()           // called now and then while slots are being opened, which may take long
 	doubting  func()           // called before a slot with entries in doubt is served
 	borrowing func()           // called before a slot is served whose entries are lent to this node
-	linked    func() bool      // see reconcile.Branch.Linked
-	census    func(Census)     // may be nil
 	counts    Counts
+	o         RunnerOptions // for what they say of copies, links and the census; zero: there are none
 
 	cur     *Targets
 	owning  bool // cur gives this node any slot
@@ -85,7 +84,8 @@ type Barrier struct {
 	// from the time when neither side knew of the other.
 	unasked map[topology.NodeID]struct{}
 
-	// The entries of a slot are in one state: served, parked, exported, left over or copies.
+	// Each slot has a State, in copies. These are the records that go with it; Check says which with which.
+	fault    error                // the first transition that was not allowed
 	history  []*reconcile.History // per slot; not nil if it is served or parked
 	parked   map[uint16]parkedSlot
 	exported map[uint16]exportedSlot
@@ -127,16 +127,10 @@ type Barrier struct {
 	seals  map[uint16]seal         // of slots with copies, or whose copies have taken over
 	agreed map[Peer]*agreement     // those of the last copyHold, and some older ones
 
-	keepsCopies  bool                 // see RunnerOptions.KeepCopies
 	nextRetiring time.Time            // when kept copies are looked at next; zero: there are none
 	lostMember   time.Time            // when a member vanished last
 	reserved     map[uint16]time.Time // since when the copies of a slot are a reserve
 	backups      map[uint16]backup
-
-	holdsCopies func(owner Peer, slot uint16) bool                 // see RunnerOptions
-	missed      func(holder uint64, slot uint16) *reconcile.Missed // likewise
-	steady      func(Peer) bool                                    // likewise
-	moves       Moves                                              // likewise
 }
 
 // Counts are the figures of a Barrier, in slots.
@@ -192,12 +186,13 @@ type pendingAsk struct {
 func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrier {
 	return &Barrier{
 		self: self, slots: slots, now: now, opening: func() {}, doubting: func() {}, started: now().UnixMilli(),
-		borrowing: func() {}, linked: func() bool { return false },
-		pending: map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
+		borrowing: func() {},
+		pending:   map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
 		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), born: now()},
-		copies:   new(Copies), inSync: map[uint16]syncedCopies{}, seals: map[uint16]seal{}, agreed: map[Peer]*agreement{},
+		copies:   newCopies(count), inSync: map[uint16]syncedCopies{}, seals: map[uint16]seal{}, agreed: map[Peer]*agreement{},
+		leftOver: map[uint16]leftOver{}, reserved: map[uint16]time.Time{}, backups: map[uint16]backup{},
 	}
 }
 

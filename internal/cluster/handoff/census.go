@@ -19,7 +19,7 @@ type Census struct {
 
 // takeCensus reports a slot that has just been merged from parts, of which it imports sources.
 func (b *Barrier) takeCensus(slot uint16, lost []reconcile.Term, parts []reported, sources []int) {
-	if b.census == nil || !b.gained.Has(slot) {
+	if b.o.Census == nil || !b.gained.Has(slot) {
 		return
 	}
 
@@ -37,5 +37,5 @@ func (b *Barrier) takeCensus(slot uint16, lost []reconcile.Term, parts []reporte
 		c.Vanished = lost[len(lost)-1].Process
 	}
 
-	b.census(c)
+	b.o.Census(c)
 }

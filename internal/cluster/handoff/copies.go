@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // copyHold is how long a slot whose copies are sent to this node must not have been
@@ -17,29 +18,18 @@ const copyHold = 3 * time.Second
 
 // maxCopied is how many processes a node has had copies of in its life; it takes
 // none of further ones.
-const maxCopied = 1 << 16
+const maxCopied = 1<<16 - 1
 
-// Flags in the tag of a slot's copies.
-const (
-	secondCopy    = 1 << 31 // another node has the first copies
-	laggingCopy   = 1 << 30 // see Lagging
-	crowdedOut    = 1 << 29 // see CrowdedOut
-	reserveCopy   = 1 << 28 // see reserve.go
-	backupCopy    = 1 << 26 // see backup.go
-	passingCopy   = 1 << 25 // of a backup: its giver is about to give the slot up
-	inheritedCopy = 1 << 24 // of a reserve: see Inherited
-	copyFlags     = secondCopy | laggingCopy | crowdedOut | reserveCopy | backupCopy | passingCopy | inheritedCopy
-
-	// unclaimedCopy marks a reserve that no stream feeds. It is none of copyFlags, so Write and Held pass it over.
-	unclaimedCopy = 1 << 27
-)
-
-// Copies says which of the slots that this node does not serve hold copies, and
-// of whose content. Barrier decides what becomes of them. Of is for any goroutine.
+// Copies has the state of each slot, and so says which hold copies, and of whose content. Only
+// Barrier.transition changes that. Any goroutine may read it.
 type Copies struct {
-	tags   [MaxSlots]atomic.Uint32
-	tagged [MaxSlots / 64]atomic.Uint64 // a bit for each slot whose tag names a process
-	peers  atomic.Pointer[[]*copier]    // tag - 1 is an index; only grows
+	words  []atomic.Uint32           // the holding of each slot
+	tagged []atomic.Uint64           // a bit for each slot that has a sender
+	peers  atomic.Pointer[[]*copier] // a sender's tag - 1 is an index; only grows
+}
+
+func newCopies(slots int) *Copies {
+	return &Copies{words: make([]atomic.Uint32, slots), tagged: make([]atomic.Uint64, (slots+63)/64)}
 }
 
 // copier is a process whose copies were accepted. Each has a lock of its own, so streams do not wait for each other.
@@ -50,47 +40,42 @@ type copier struct {
 
 // Of returns the process whose content a slot holds copies of.
 func (c *Copies) Of(slot uint16) (Peer, bool) {
-	tag := c.tags[slot%MaxSlots].Load()
-	if tag&(crowdedOut|backupCopy) != 0 {
+	h := c.holding(slot)
+	if !h.state.takesOver() {
 		return Peer{}, false
 	}
-	return c.peerOf(tag)
+	return c.copierOf(h.sender).Peer, true
 }
 
-// sender returns the process whose copies of a slot are accepted, even if they are crowded out or a backup.
-func (c *Copies) sender(slot uint16) (Peer, bool) { return c.peerOf(c.tags[slot%MaxSlots].Load()) }
-
-func (c *Copies) peerOf(tag uint32) (Peer, bool) {
-	if of := c.copierOf(tag); of != nil {
-		return of.Peer, true
+// sender returns the process whose copies of a slot are accepted, even if they are crowded out or a backup; zero: none.
+func (c *Copies) sender(slot uint16) Peer {
+	if tag := c.holding(slot).sender; tag != 0 {
+		return c.copierOf(tag).Peer
 	}
-	return Peer{}, false
+	return Peer{}
 }
 
-// copierOf returns nil for the tag of a slot without copies.
-func (c *Copies) copierOf(tag uint32) *copier {
-	tag &^= copyFlags | unclaimedCopy
-	if tag == 0 {
-		return nil
-	}
-	return (*c.peers.Load())[tag-1]
+// areOf tells whether Of returns p.
+func (c *Copies) areOf(slot uint16, p Peer) bool {
+	of, ok := c.Of(slot)
+	return ok && of == p
 }
 
-// CrowdedOut tells whether the copies of a slot must not be stored, because the entries here are left
-// over. To their sender they are like any copies that a full node has evicted.
-func (c *Copies) CrowdedOut(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&crowdedOut != 0 }
+func (c *Copies) copierOf(tag uint16) *copier { return (*c.peers.Load())[tag-1] }
 
-// Lagging tells whether the process of a slot's copies has given the slot up and named keys whose
-// latest value they lack. It takes no lock: reads ask it while the barrier is busy taking over.
-func (c *Copies) Lagging(slot uint16) bool { return c.tags[slot].Load()&laggingCopy != 0 }
+// CrowdedOut tells whether a slot is in that state, so that its copies must not be stored.
+func (c *Copies) CrowdedOut(slot uint16) bool { return c.State(slot) == CrowdedOut }
+
+// Lagging tells whether a slot is in that state.
+func (c *Copies) Lagging(slot uint16) bool { return c.State(slot) == Lagging }
 
 // second tells whether copies are those of the second successor.
-func (c *Copies) second(slot uint16) bool { return c.tags[slot].Load()&secondCopy != 0 }
+func (c *Copies) second(slot uint16) bool { return c.holding(slot).second }
 
 // Writing is the right to change the copies of one process. Until Unlock, no slot is taken from it.
 type Writing struct {
 	c   *Copies
-	tag uint32 // 0: the process has never had copies here
+	tag uint16 // 0: the process has never had copies here
 }
 
 // Lock begins a Writing.
@@ -112,7 +97,8 @@ func (c *Copies) TryLock(p Peer) (Writing, bool) {
 
 // Holds tells whether a slot holds copies of the process.
 func (w Writing) Holds(slot uint16) bool {
-	return w.tag != 0 && w.c.tags[slot%MaxSlots].Load()&^copyFlags == w.tag
+	h := w.c.holding(slot)
+	return w.tag != 0 && h.sender == w.tag && !h.state.isUnfed()
 }
 
 // Unlock ends the Writing.
@@ -127,9 +113,7 @@ func (w Writing) Unlock() {
 func (c *Copies) Held(p Peer) (s Set) {
 	tag := c.find(p)
 	for slot := range c.Tagged {
-		has := c.tags[slot].Load()
-		calledOff := has&(backupCopy|passingCopy) == backupCopy
-		if tag != 0 && has&^copyFlags == tag && !calledOff {
+		if h := c.holding(slot); tag != 0 && h.sender == tag && !h.state.isUnfed() && h.state != CalledOff {
 			s.Add(slot)
 		}
 	}
@@ -137,11 +121,11 @@ func (c *Copies) Held(p Peer) (s Set) {
 }
 
 // find returns the tag of p, 0 if there is none.
-func (c *Copies) find(p Peer) uint32 {
+func (c *Copies) find(p Peer) uint16 {
 	if all := c.peers.Load(); all != nil {
 		for i := len(*all) - 1; i >= 0; i-- { // the latest are the likely ones
 			if (*all)[i].Peer == p {
-				return uint32(i + 1)
+				return uint16(i + 1)
 			}
 		}
 	}
@@ -149,7 +133,7 @@ func (c *Copies) find(p Peer) uint32 {
 }
 
 // tagFor is find that adds p; 0 if there are too many.
-func (c *Copies) tagFor(p Peer) uint32 {
+func (c *Copies) tagFor(p Peer) uint16 {
 	if tag := c.find(p); tag != 0 {
 		return tag
 	}
@@ -162,26 +146,7 @@ func (c *Copies) tagFor(p Peer) uint32 {
 	}
 	all = append(all[:len(all):len(all)], &copier{Peer: p})
 	c.peers.Store(&all)
-	return uint32(len(all))
-}
-
-// change gives a slot another tag, 0 for none, and runs fn with it: nothing is
-// written to the copies of the slot in between.
-func (c *Copies) change(slot uint16, tag uint32, fn func()) {
-	if old := c.copierOf(c.tags[slot].Load()); old != nil {
-		old.mu.Lock()
-		defer old.mu.Unlock()
-	}
-	c.tags[slot].Store(0)
-	fn()
-	c.tags[slot].Store(tag)
-
-	bit := uint64(1) << (slot % 64)
-	if tag == 0 {
-		c.tagged[slot/64].And(^bit)
-	} else {
-		c.tagged[slot/64].Or(bit)
-	}
+	return uint16(len(all))
 }
 
 // agreement is what this node has agreed to lately for one process.
@@ -238,9 +203,9 @@ func (b *Barrier) refusesCopies(p Peer, slot uint16) string {
 	switch owner, ok := b.cur.owner(slot); {
 	case !ok || owner != p.ID || p.ID == b.self.ID || !b.alive(p):
 		return "another process owns the slot"
-	case b.slots.Serving(slot):
+	case b.state(slot) == Served:
 		return "this node serves the slot"
-	case b.history[slot] != nil:
+	case b.state(slot) == Parked:
 		return "the slot has entries from before an absence"
 	case b.agreedLately(p, slot):
 		return "another process may be about to serve the slot"
@@ -255,7 +220,9 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	if why := b.refusesCopies(p, slot); why != "" {
 		return why
 	}
-	returning := !b.later.Empty() || (!b.gained.Empty() && len(b.parked) > 0)
+	// A process that is still joining gets only streams that were meant for the one before it, and begin anew soon.
+	joining := b.cur.View != nil && b.cur.View.Member(b.cur.index(b.self.ID)).State == topology.Joining
+	returning := joining || !b.later.Empty() || (!b.gained.Empty() && len(b.parked) > 0)
 	if returning && b.isSteady(p) { // a refill would take the CPU from the slots that clients wait for
 		return "this node is taking its own slots back"
 	}
@@ -275,14 +242,11 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	delete(b.inSync, slot)
 	delete(b.seals, slot)
 	if b.crowdsOutCopies(slot) {
-		b.copies.change(slot, tag|crowdedOut, func() {})
+		b.transition(slot, holding{state: CrowdedOut, sender: tag}, nil)
 		return ""
 	}
 	b.dropLeftOver(slot)
-	if second {
-		tag |= secondCopy
-	}
-	b.copies.change(slot, tag, func() {
+	b.transition(slot, holding{state: Replica, second: second, sender: tag}, func() {
 		b.slots.DropSlot(slot, Redundant)
 		b.slots.SetReplica(slot, true)
 	})
@@ -297,14 +261,12 @@ func (b *Barrier) EndCopies(p Peer, slot uint16) {
 }
 
 // DropCopies drops the copies of all slots for which keep returns false.
-func (b *Barrier) DropCopies(keep func(slot uint16, of Peer) bool) (dropped int) {
-	for s := range b.copies.tags {
-		if of, ok := b.copies.sender(uint16(s)); ok && !keep(uint16(s), of) {
-			b.dropCopies(uint16(s))
-			dropped++
+func (b *Barrier) DropCopies(keep func(slot uint16, of Peer) bool) {
+	for slot := range b.copies.Tagged {
+		if !keep(slot, b.copies.sender(slot)) {
+			b.dropCopies(slot)
 		}
 	}
-	return dropped
 }
 
 // Owns tells whether the targets name that process the owner of a slot.
@@ -318,28 +280,32 @@ func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.seals, slot)
 	delete(b.reserved, slot)
 	if b.rescues(slot) {
-		b.copies.change(slot, b.copies.tags[slot].Load()|backupCopy|unclaimedCopy, func() {})
+		b.enter(slot, Backup)
 		return
 	}
+
 	b.forgetBackup(slot)
-	exported := b.copies.Reserve(slot) && b.exported[slot].Entries > 0 // its owner still fetches them
-	stored := !b.copies.CrowdedOut(slot) && !exported
-	b.copies.change(slot, 0, func() {
-		if stored {
+	switch {
+	case b.state(slot) == CrowdedOut:
+		b.enter(slot, LeftOver)
+	case b.exported[slot].Entries > 0: // a reserve that its owner still fetches
+		b.enter(slot, Exported)
+	default:
+		b.transition(slot, holding{state: Empty}, func() {
 			b.slots.DropSlot(slot, Redundant)
 			b.slots.SetReplica(slot, false)
-		}
-	})
+		})
+	}
 }
 
 // abandonCopies ends copies and leaves their entries to the engine, which is about to close. That removes
 // all that is not saved in one pass over its index, while clients wait; dropCopies takes a pass for each slot.
 func (b *Barrier) abandonCopies() {
 	for slot := range b.copies.Tagged {
-		_, exported := b.exported[slot]
-		if b.history[slot] == nil && !exported { // else the slot is saved, and its copies must not be
+		_, exported := b.exported[slot] // then the slot may be saved, and its copies must not be
+		if b.state(slot) == Replica && !exported {
 			b.forgetBackup(slot)
-			b.copies.change(slot, 0, func() {})
+			b.enter(slot, Empty)
 		}
 	}
 }
@@ -348,7 +314,7 @@ func (b *Barrier) abandonCopies() {
 // behind what the process that they are of had last.
 func (b *Barrier) keepCopies(slot uint16) {
 	b.forgetBackup(slot)
-	b.copies.change(slot, 0, func() {
+	b.transition(slot, holding{state: Parked}, func() {
 		b.slots.RemoveKeys(slot, b.inSync[slot].lagging)
 		b.slots.SetReplica(slot, false)
 	})
@@ -395,7 +361,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 	case !b.alive(of):
 		b.parkCopies(slot, of)
 		b.counts.TakenOver++
-		if b.keepsCopies {
+		if b.o.KeepCopies {
 			b.noteLoan(slot, wakesWithin)
 		}
 	case slices.ContainsFunc(parts, func(r reported) bool { return r.from == from }):

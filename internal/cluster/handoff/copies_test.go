@@ -94,7 +94,7 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{0}))
 			for _, p := range b.pending {
 				if p.To == nodeID(1) {
-					b.Answered(p.Ask, Answer{Agreed: true, Exports: []Exported{{p.Ask.ID, all}}}) // of the question before
+					b.Answered(p.Ask, Answer{Agreed: true, Exports: []ExportedSlots{{p.Ask.ID, all}}}) // of the question before
 				}
 			}
 			b.Adopt(targets([]int{0, 2}, []int{0}))
@@ -232,7 +232,7 @@ func TestAcceptCopies(t *testing.T) {
 func TestRefillsRanWhileClientsWaitedForARestart(t *testing.T) {
 	other := Peer{nodeID(1), 1}
 	b := NewBarrier(Peer{nodeID(0), 1}, newCopySlots(2), 2, func() time.Time { return time.Unix(1, 0) })
-	b.steady = func(Peer) bool { return true }
+	b.o.Steady = func(Peer) bool { return true }
 	b.Restore(&reconcile.Inventory{Parts: []reconcile.Part{{}}}, Previous{})
 
 	asks := b.Adopt(targets([]int{0, 1}, []int{0, 1}))

@@ -51,7 +51,7 @@ type exportedSlot struct {
 
 // park clears the bit of a slot and keeps its branch, window included.
 func (b *Barrier) park(slot uint16, live bool) {
-	b.slots.SetServing(slot, false)
+	b.enter(slot, Parked)
 	b.lost.Remove(slot)
 	b.parked[slot] = parkedSlot{live: live, since: b.now()}
 }
@@ -108,11 +108,13 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 		c.Lent = false
 	}
 	c.Branch = b.branch(slot, true)
+	b.enter(slot, Exported)
 	b.stamps[slot] = b.lastAsk
 	b.tried(q.From)
 	b.noteOrigin(slot, Origin{})
 	switch {
 	case c.Entries == 0:
+		b.enter(slot, Empty)
 	case wanted && (!q.Legacy || p.live || p.copies), (p.live || p.stored) && !q.Legacy: // see pullable
 		c.History = c.HandedOver(reconcile.Handover{Term: c.Term(), At: b.millis(), Kept: b.keeping})
 		switch {
@@ -121,7 +123,7 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 		case reserves && !p.second:
 			c.retained = true
 			b.slots.Retain(slot, c.Export)
-			b.reserve(slot, q.From, 0)
+			b.reserve(slot, q.From, false)
 		default:
 			b.slots.Export(slot, c.Export)
 		}
@@ -166,8 +168,14 @@ func (b *Barrier) dropEntries(c *exportedSlot) {
 	if c.HasCopies() && len(c.Changes.Keys) == 0 {
 		why = Redundant
 	}
-	b.slots.DropSlot(c.Slot, why)
+	b.empty(c.Slot, why)
 	c.Entries, c.Remainders = 0, nil
+}
+
+// empty drops the entries of a slot that are no copies.
+func (b *Barrier) empty(slot uint16, why Reason) {
+	b.slots.DropSlot(slot, why)
+	b.enter(slot, Empty)
 }
 
 func (b *Barrier) dropExported(slot uint16) {
@@ -189,7 +197,7 @@ func (b *Barrier) DropExported() {
 
 func (b *Barrier) dropParked(slot uint16) {
 	b.branch(slot, true)
-	b.slots.DropSlot(slot, NotHandedOver)
+	b.empty(slot, NotHandedOver)
 }
 
 // endExports drops the entries that are kept for the processes that gone names.
@@ -219,7 +227,7 @@ func (b *Barrier) Taken(by Peer, ranges, full []Range) {
 			b.endLoan(&c, !refused.Has(slot))
 			b.exported[slot] = c
 		}
-		if c.retained && c.Entries > 0 && !b.copies.Reserve(slot) {
+		if c.retained && b.state(slot) == Exported {
 			b.slots.DropSlot(slot, Redundant)
 		}
 		b.dropExported(slot)

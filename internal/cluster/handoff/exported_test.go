@@ -122,7 +122,7 @@ func TestOldExport(t *testing.T) {
 	w := newWorld(3, 1)
 	b := w.barriers[1]
 	ask := b.Adopt(targets([]int{0, 1}, []int{1}))[0]
-	exported := Answer{Agreed: true, Exports: []Exported{{ask.ID, slot0}}}
+	exported := Answer{Agreed: true, Exports: []ExportedSlots{{ask.ID, slot0}}}
 	b.Answered(ask, exported)
 	if !w.slots[1].cells[0].open {
 		t.Fatal("the export is not taken")

@@ -62,7 +62,7 @@ func (b *Barrier) finalSync(taker Peer, exported *Set) {
 func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 	exact := SetOf(s.Slots)
 	for slot := range SlotsOf(asked) {
-		if p, ok := b.copies.Of(slot); !ok || p != of {
+		if !b.copies.areOf(slot, of) {
 			continue
 		}
 		parts := b.unmerged[slot].parts
@@ -76,7 +76,9 @@ func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 		if was := b.inSync[k.Slot]; was.from.Peer == of {
 			was.lagging = append(was.lagging, k.Key)
 			b.inSync[k.Slot] = was
-			b.copies.tags[k.Slot].Or(laggingCopy)
+			if b.state(k.Slot) == Replica {
+				b.enter(k.Slot, Lagging)
+			}
 		}
 	}
 }

@@ -347,16 +347,16 @@ func TestOnlyCopiesInSyncStay(t *testing.T) {
 		"an earlier export was inSync": func(b *Barrier, a *Answer) {
 			b.Answered(b.pending[nodeID(1)].Ask, *a)
 			b.askAnew()
-			a.Exports, a.InSync = []Exported{{b.lastAsk, slot0}}, InSync{}
+			a.Exports, a.InSync = []ExportedSlots{{b.lastAsk, slot0}}, InSync{}
 		},
 		"the copies are those of another process": func(b *Barrier, _ *Answer) {
-			b.copies.change(0, b.copies.tagFor(Peer{nodeID(2), 1}), func() {})
+			b.transition(0, holding{state: Replica, sender: b.copies.tagFor(Peer{nodeID(2), 1})}, nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, s, _ := copied(t)
 			ask := b.Adopt(targets([]int{0, 1, 2}, []int{0}))[0]
-			a := Answer{Agreed: true, Served: slot0, Exports: []Exported{{ask.ID, slot0}}, InSync: InSync{Slots: slot0}}
+			a := Answer{Agreed: true, Served: slot0, Exports: []ExportedSlots{{ask.ID, slot0}}, InSync: InSync{Slots: slot0}}
 			spoil(b, &a)
 			b.Answered(b.pending[nodeID(1)].Ask, a)
 			agreeAll(b, nil)

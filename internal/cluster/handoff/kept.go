@@ -42,12 +42,12 @@ func (b *Barrier) briefCopies(slot uint16, copies *reconcile.Branch, lost []reco
 		return
 	}
 
-	if g.Holder.Process == b.self.Process() && b.missed != nil {
-		copies.Missed = b.missed(g.Successor, slot)
+	if g.Holder.Process == b.self.Process() && b.o.Missed != nil {
+		copies.Missed = b.o.Missed(g.Successor, slot)
 	}
 
 	// In a crash loop, members may name a process that never got this holder's agreement, and so never served.
-	if b.keepsCopies && isUnserved(copies) {
+	if b.o.KeepCopies && isUnserved(copies) {
 		for _, t := range lost {
 			known := slices.ContainsFunc(copies.Gaps, func(g reconcile.Gap) bool { return g.Holder.Process == t.Process })
 			if !known {

@@ -10,7 +10,7 @@ import (
 
 func TestKeptCopiesLoseTheirMarkAfterAnHour(t *testing.T) {
 	b, s, now := copied(t)
-	b.keepsCopies = true
+	b.o.KeepCopies = true
 	b.Adopt(targets([]int{0}, []int{0}))
 
 	for minute := 1; minute <= 61; minute++ {

@@ -74,7 +74,7 @@ func (b *Barrier) endLoan(c *exportedSlot, safe bool) {
 	if b.keeping || !safe || b.slots.Full() {
 		b.leave(c, leftOver{safe: safe})
 	} else {
-		b.slots.DropSlot(c.Slot, Redundant)
+		b.empty(c.Slot, Redundant)
 		c.Entries = 0
 	}
 }
@@ -88,9 +88,7 @@ func (b *Barrier) leave(c *exportedSlot, rest leftOver) {
 		b.lastLeft = &h
 	}
 	rest.history, rest.entries = b.lastLeft, c.Entries
-	if b.leftOver == nil {
-		b.leftOver = map[uint16]leftOver{}
-	}
+	b.enter(c.Slot, LeftOver)
 	b.leftOver[c.Slot] = rest
 	b.slots.Export(c.Slot, Export{})
 	c.Entries, c.Remainders = 0, nil
@@ -146,10 +144,10 @@ func (b *Barrier) dropLeftOver(slot uint16) {
 	switch {
 	case !ok:
 	case rest.safe:
-		b.slots.DropSlot(slot, Redundant)
+		b.empty(slot, Redundant)
 	case b.keeping:
-		b.slots.DropSlot(slot, NotHandedOver)
+		b.empty(slot, NotHandedOver)
 	default:
-		b.slots.DropSlot(slot, Outranked)
+		b.empty(slot, Outranked)
 	}
 }

@@ -30,6 +30,8 @@ func newLeftOverNode(t *testing.T, safe, evicts bool) *leftOverNode {
 	n.Barrier = NewBarrier(Peer{nodeID(0), 1}, n.store, 1, func() time.Time { return n.clock })
 	n.Adopt(targets([]int{0, 1}, []int{1}))
 	n.store.content[0] = 7
+	n.enter(0, Parked)
+	n.enter(0, Exported)
 	n.endLoan(&exportedSlot{Part: reconcile.Part{Branch: reconcile.Branch{Entries: 7}}, since: n.clock}, safe)
 	if why := n.AcceptCopies(n.owner, 0, false); why != "" {
 		t.Fatal(why)

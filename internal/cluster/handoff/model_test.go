@@ -293,6 +293,11 @@ func (w *world) clone() *world {
 		s := &bitSlots{on: slices.Clone(w.slots[i].on), cells: slices.Clone(w.slots[i].cells), deaf: w.slots[i].deaf}
 		nb := *b
 		nb.slots, nb.pending, nb.unasked = s, maps.Clone(b.pending), maps.Clone(b.unasked)
+		nb.copies = newCopies(len(b.history))
+		for slot := range b.history {
+			nb.copies.words[slot].Store(b.copies.words[slot].Load())
+		}
+		nb.leftOver = maps.Clone(b.leftOver)
 		nb.inSync = maps.Clone(b.inSync)
 		nb.exported, nb.unmerged, nb.stamps = maps.Clone(b.exported), maps.Clone(b.unmerged), slices.Clone(b.stamps)
 		nb.history, nb.parked, nb.fading = slices.Clone(b.history), maps.Clone(b.parked), maps.Clone(b.fading)

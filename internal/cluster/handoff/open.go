@@ -59,7 +59,8 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		}
 		// Neither an export from before this node last served the slot, nor mere copies for a
 		// slot that it serves, can be newer than what is here.
-		if r.from.Ask <= b.stamps[p.Slot] || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && len(p.Changes.Keys) == 0 {
+		outdated := r.from.Ask <= b.stamps[p.Slot] && !b.replacedByCopies(&r)
+		if outdated || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && len(p.Changes.Keys) == 0 {
 			if r.legacy && r.from.Ask != 0 {
 				b.slots.Decline(p.Slot, r.from)
 				continue
@@ -153,7 +154,7 @@ func (b *Barrier) open(slots *Set) {
 			b.stamps[slot] = b.lastAsk
 		}
 		if !b.slots.Serving(slot) {
-			b.slots.SetServing(slot, true)
+			b.enter(slot, Served)
 			opened++
 			if opened%wakeEvery == 0 {
 				b.opening()
@@ -201,7 +202,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	branches := make([]reconcile.Branch, len(parts))
 	for i, p := range parts {
 		branches[i] = p.Branch
-		branches[i].Linked = b.linked()
+		branches[i].Linked = b.o.Linked != nil && b.o.Linked()
 		if p.Live && !b.rechecking {
 			lost = nil // if a holder had vanished, the branch that took its place would say so
 		}
@@ -285,7 +286,7 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 	all := slices.Clip(b.chooseCopies(slot, b.unmerged[slot].parts))
 	from := b.settleCopies(slot, all)
 	inSync = from != Export{}
-	if b.copies.isBackup(slot) {
+	if b.state(slot).isBackup() {
 		from = b.adoptBackup(slot, all)
 	}
 	if c, ok := b.exported[slot]; ok {

@@ -44,11 +44,11 @@ const listedRules reconcile.Rules = 1<<reconcile.RuleUntouched | 1<<reconcile.Ru
 	1<<reconcile.RuleCopiesYield | 1<<reconcile.RuleLeftOver | 1<<reconcile.RuleStoppedBefore | 1<<reconcile.RuleAnyTime
 
 // isSteady tells whether this node and a process both keep copies through moves and returns.
-func (b *Barrier) isSteady(p Peer) bool { return b.steady != nil && b.steady(p) }
+func (b *Barrier) isSteady(p Peer) bool { return b.o.Steady != nil && b.o.Steady(p) }
 
 func (b *Barrier) noteOrigin(slot uint16, o Origin) {
-	if b.moves != nil {
-		b.moves.NoteOrigin(slot, o)
+	if b.o.Moves != nil {
+		b.o.Moves.NoteOrigin(slot, o)
 	}
 }
 

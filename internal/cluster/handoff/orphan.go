@@ -28,10 +28,10 @@ func (b *Barrier) isOrphan(slot uint16) bool {
 	k := b.backups[slot]
 	gone := func(p Peer) bool { return !b.alive(p) }
 
-	return k.complete && gone(k.giver) && b.copies.isBackup(slot) && !slices.ContainsFunc(k.heirs, gone)
+	return k.complete && gone(k.giver) && b.state(slot).isBackup() && !slices.ContainsFunc(k.heirs, gone)
 }
 
-func (b *Barrier) listOrphans(q *Request) []Exported {
+func (b *Barrier) listOrphans(q *Request) []ExportedSlots {
 	return b.backupsByGiver(q, func(slot uint16, _ backup) bool { return b.isOrphan(slot) })
 }
 
@@ -44,7 +44,7 @@ func (b *Barrier) missesDeath(a *Answer) bool {
 
 	for _, some := range a.Backups {
 		for slot := range SlotsOf(some.Ranges) {
-			if !b.holders.alive[some.Ask] && b.gained.Has(slot) && b.history[slot] == nil {
+			if !b.holders.alive[some.Ask] && b.gained.Has(slot) && b.missedMove(slot) {
 				return true
 			}
 		}
@@ -55,7 +55,7 @@ func (b *Barrier) missesDeath(a *Answer) bool {
 
 // noteOrphans keeps them until their slots are merged. One that goes unused is not declined: the import of another
 // member may rely on it.
-func (b *Barrier) noteOrphans(holder Peer, list []Exported, lost []reconcile.Loss) {
+func (b *Barrier) noteOrphans(holder Peer, list []ExportedSlots, lost []reconcile.Loss) {
 	if len(list) == 0 {
 		return
 	}
@@ -76,6 +76,19 @@ func (b *Barrier) noteOrphans(holder Peer, list []Exported, lost []reconcile.Los
 	}
 }
 
+// missedMove tells whether this node cannot have got a slot from the giver of an orphan. It has no branch,
+// or one from before an absence, in which the holder would have ended any backup for it.
+func (b *Barrier) missedMove(slot uint16) bool {
+	p, parked := b.parked[slot]
+	if !parked {
+		return b.history[slot] == nil
+	}
+
+	woke := b.rechecking && b.longAway && !p.live && !p.copies
+
+	return (p.stored || woke) && b.slots.Taking(slot).Ask == 0
+}
+
 // inheritOrphan precedes the merge of a slot, whose vanished holders are lost.
 func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 	all := b.unmerged[slot]
@@ -86,12 +99,12 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 
 	_, exported := b.exported[slot]
 	_, copied := b.copies.Of(slot)
-	if len(all.parts) > 0 || b.history[slot] != nil || exported || copied {
+	if len(all.parts) > 0 || !b.missedMove(slot) || (here && b.history[slot] != nil) || exported || copied {
 		return
 	}
 
 	if here {
-		b.copies.tags[slot].And(^uint32(backupCopy)) // settleCopies does the rest
+		b.revive(slot) // settleCopies does the rest
 		return
 	}
 
@@ -104,6 +117,10 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 		}
 	}
 
+	if b.history[slot] != nil { // it may have an earlier term of the giver, and must not pass for the original
+		giver = reconcile.Final(giver.Process)
+	}
+
 	part := reported{from: all.orphan.Export}
 	part.Slot = slot
 	part.History = reconcile.Copies(giver, b.millis()).HeldBy(reconcile.Term{Process: all.orphan.Peer.Process()})
@@ -114,4 +131,18 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 
 	all.parts = []reported{part}
 	b.unmerged[slot] = all
+}
+
+// replacedByCopies tells whether an export is that of a giver which was only frozen, and whose agreement never
+// arrived. The branch here began from its copies, which are about to give way to it. Nothing of the export was ever
+// fetched, so the merge can judge it by the changes here, like the branch of any owner that returns.
+func (b *Barrier) replacedByCopies(r *reported) bool {
+	h := b.history[r.Slot]
+	if h == nil || r.from.Ask == 0 || r.legacy || !r.Live || h.Continues(&r.History) {
+		return false
+	}
+
+	gap, copied := h.CopiedFrom()
+
+	return copied && gap.Holder.Process == r.from.Peer.Process() && r.Covers(gap.Holder)
 }

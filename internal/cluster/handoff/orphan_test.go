@@ -34,7 +34,7 @@ func TestOrphanGivesWayToWhoeverMayHaveServed(t *testing.T) {
 	} {
 		b := newHeir(new(time.Now()))
 		b.unmerged[0] = unmergedSlot{parts: c.branches}
-		b.noteOrphans(Peer{Boot: 2}, []Exported{{deadGiver, b.gained.Ranges()}}, []reconcile.Loss{{Holder: reconcile.Term{Process: earlier}}})
+		b.noteOrphans(Peer{Boot: 2}, []ExportedSlots{{deadGiver, b.gained.Ranges()}}, []reconcile.Loss{{Holder: reconcile.Term{Process: earlier}}})
 		b.inheritOrphan(0, []reconcile.Term{{Process: c.lost}})
 
 		parts := b.unmerged[0].parts
@@ -47,7 +47,7 @@ func TestOrphanGivesWayToWhoeverMayHaveServed(t *testing.T) {
 func TestSlotWaitsBrieflyForAHolderThatMissesADeath(t *testing.T) {
 	now := time.Now()
 	b := newHeir(&now)
-	answer := &Answer{Agreed: true, Backups: []Exported{{deadGiver, b.gained.Ranges()}}}
+	answer := &Answer{Agreed: true, Backups: []ExportedSlots{{deadGiver, b.gained.Ranges()}}}
 	if !b.missesDeath(answer) {
 		t.Error("the slot would open empty")
 	}

@@ -33,21 +33,39 @@ type Answer struct {
 
 	Inventory *reconcile.Inventory // its branches of the slots; nil from and for a legacy process
 	Served    []Range              // slots that it served until this moment, and that somebody has used
-	Exports   []Exported           // the entries that the asker may take
+	Exports   []ExportedSlots      // the entries that the asker may take
 	InSync    InSync               // of Exports: which of the asker's copies are the latest
 	Seconds   []Range              // slots whose branches are the second copies of a vanished owner
 	Reserves  []Range              // of Exports: slots whose entries stay as a reserve
-	Backups   []Exported           // see backupExport
-	Orphans   []Exported           // likewise, of vanished givers: orphan.go
+	Backups   []ExportedSlots      // see backupExport
+	Orphans   []ExportedSlots      // likewise, of vanished givers: orphan.go
 
 	took time.Duration // since the Ask left; the asker sets it
 	held time.Duration // likewise, since the givers were first asked to give these slots up; 0: they were not
 }
 
-// Exported lists slots whose entries were exported to one Ask.
-type Exported struct {
+// ExportedSlots lists slots whose entries were exported to one Ask.
+type ExportedSlots struct {
 	Ask    uint64
 	Ranges []Range
+}
+
+// slotsByAsk collects ExportedSlots.
+type slotsByAsk map[uint64]*Set
+
+func (by slotsByAsk) add(ask uint64, slot uint16) {
+	if by[ask] == nil {
+		by[ask] = new(Set)
+	}
+	by[ask].Add(slot)
+}
+
+func (by slotsByAsk) list() (list []ExportedSlots) {
+	for _, ask := range slices.Sorted(maps.Keys(by)) {
+		list = append(list, ExportedSlots{ask, by[ask].Ranges()})
+	}
+
+	return list
 }
 
 // Release answers another member's Ask, and returns what this node has to ask in consequence.
@@ -118,7 +136,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 			b.lastAsk = term
 			c := b.export(slot, q, pull.Has(slot))
 			if inherited && b.copies.Reserve(slot) {
-				b.copies.tags[slot].Or(inheritedCopy)
+				b.enter(slot, Inherited)
 			}
 			if p.live && c.Used() {
 				used.Add(slot)
@@ -143,7 +161,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 // told of it first may have been lost.
 func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Inventory) Answer {
 	a := Answer{Agreed: true, Long: q.Long}
-	by, room := map[uint64]*Set{}, inventoryKeys
+	by, room := slotsByAsk{}, inventoryKeys
 	asked := b.now().Add(-q.allowance())
 	var exact, seconds, reserves Set
 	for slot := range SlotsOf(q.Ranges) {
@@ -165,10 +183,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 		if part.Entries == 0 {
 			continue
 		}
-		if by[c.Ask] == nil {
-			by[c.Ask] = new(Set)
-		}
-		by[c.Ask].Add(slot)
+		by.add(c.Ask, slot)
 		if b.awaitsClaim(q.From, slot) {
 			reserves.Add(slot)
 		}
@@ -179,9 +194,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 			}
 		}
 	}
-	for _, ask := range slices.Sorted(maps.Keys(by)) {
-		a.Exports = append(a.Exports, Exported{ask, by[ask].Ranges()})
-	}
+	a.Exports = by.list()
 	a.InSync.Slots = exact.Ranges()
 	a.Seconds = seconds.Ranges()
 	a.Reserves = reserves.Ranges()

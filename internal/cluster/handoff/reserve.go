@@ -29,20 +29,19 @@ import (
 const claimWithin = time.Minute
 
 // Reserve tells whether the copies of a slot may have entries that their owner has not.
-func (c *Copies) Reserve(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&reserveCopy != 0 }
+func (c *Copies) Reserve(slot uint16) bool { return c.State(slot).isReserve() }
 
-// Unclaimed tells whether they are a reserve that no stream feeds.
-func (c *Copies) Unclaimed(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&unclaimedCopy != 0 }
+// Unclaimed tells whether they are a reserve or a backup that no stream feeds.
+func (c *Copies) Unclaimed(slot uint16) bool { return c.State(slot).isUnfed() }
 
-// Inherited tells whether they are an unclaimed reserve that was the copies of its owner's previous process.
-// Nobody has served the slot in between, and the owner claims the reserve as soon as it does.
-func (c *Copies) Inherited(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&inheritedCopy != 0 }
+// Inherited tells whether a slot is in that state.
+func (c *Copies) Inherited(slot uint16) bool { return c.State(slot) == Inherited }
 
 // ofPredecessor tells whether a slot has ordinary copies of an earlier process of the same node.
 func (c *Copies) ofPredecessor(slot uint16, p Peer) bool {
 	of, ok := c.Of(slot)
 
-	return ok && of.ID == p.ID && of.Boot < p.Boot && !c.Reserve(slot) && !c.Lagging(slot)
+	return ok && of.ID == p.ID && of.Boot < p.Boot && c.State(slot) == Replica
 }
 
 // reserves tells whether the entries of a parked branch become a reserve when they are exported. They
@@ -50,47 +49,42 @@ func (c *Copies) ofPredecessor(slot uint16, p Peer) bool {
 func (b *Barrier) reserves(slot uint16, q *Request) bool {
 	p := b.parked[slot]
 	sound := (p.live || p.copies) && b.fading[slot].withheld == 0 && b.slots.Taking(slot).Ask == 0
-	if !sound || (b.keeping && b.lending) || q.Legacy || q.NoCopies || b.holdsCopies == nil {
+	if !sound || (b.keeping && b.lending) || q.Legacy || q.NoCopies || b.o.HoldsCopies == nil {
 		return false
 	}
 
 	if !b.isSteady(q.From) { // it could not claim one side of a split
-		return !b.keeping && !b.wasApart(q.From) && b.holdsCopies(q.From, slot)
+		return !b.keeping && !b.wasApart(q.From) && b.o.HoldsCopies(q.From, slot)
 	}
 
-	return (p.live && !b.slots.Full()) || b.holdsCopies(q.From, slot) // the latter may cost a placement
+	return (p.live && !b.slots.Full()) || b.o.HoldsCopies(q.From, slot) // the latter may cost a placement
 }
 
 // awaitsClaim tells whether a slot has a reserve that p has yet to claim or disclaim. Until then, what its
 // stream says of the slot may be from before the handover.
 func (b *Barrier) awaitsClaim(p Peer, slot uint16) bool {
-	of, ok := b.copies.Of(slot)
-
-	return ok && of == p && b.copies.Unclaimed(slot) && !b.copies.second(slot) && b.isSteady(p)
+	return b.copies.areOf(slot, p) && b.copies.Unclaimed(slot) && !b.copies.second(slot) && b.isSteady(p)
 }
 
 // DisclaimReserve drops whatever copies of p a slot has.
 func (b *Barrier) DisclaimReserve(p Peer, slot uint16) {
-	if of, ok := b.copies.sender(slot); ok && of == p {
+	if b.copies.sender(slot) == p {
 		b.dropCopies(slot)
 	}
 }
 
 // reserve makes the entries of a slot an unclaimed reserve of a process.
-func (b *Barrier) reserve(slot uint16, of Peer, flags uint32) {
+func (b *Barrier) reserve(slot uint16, of Peer, second bool) {
 	tag := b.copies.tagFor(of)
 	if tag == 0 {
 		return
 	}
 
-	if b.reserved == nil {
-		b.reserved = map[uint16]time.Time{}
-	}
 	b.reserved[slot] = b.now()
 
 	delete(b.inSync, slot)
 	delete(b.seals, slot)
-	b.copies.change(slot, tag|flags|reserveCopy|unclaimedCopy, func() {})
+	b.transition(slot, holding{state: Unclaimed, second: second, sender: tag}, nil)
 }
 
 // ClaimReserve is AcceptCopies for an owner that has taken the slot from this node. outdated names what was
@@ -103,16 +97,12 @@ func (b *Barrier) ClaimReserve(p Peer, slot uint16, second bool, outdated reconc
 		return why
 	}
 
-	of, ok := b.copies.Of(slot)
-	if !ok || of != p || !b.copies.Reserve(slot) {
+	if !b.copies.areOf(slot, p) || !b.copies.Reserve(slot) {
 		return b.AcceptCopies(p, slot, second)
 	}
 
-	tag := b.copies.tagFor(p) | reserveCopy
-	if second {
-		tag |= secondCopy
-	}
-	b.copies.change(slot, tag, func() { b.slots.Remove(slot, outdated, Redundant) })
+	claimed := holding{state: Reserve, second: second, sender: b.copies.find(p)}
+	b.transition(slot, claimed, func() { b.slots.Remove(slot, outdated, Redundant) })
 
 	return ""
 }
@@ -120,8 +110,7 @@ func (b *Barrier) ClaimReserve(p Peer, slot uint16, second bool, outdated reconc
 // SettleReserve makes a reserve ordinary copies. Its owner has fetched all that it wants, and foreign
 // rejects the keys that it does not have.
 func (b *Barrier) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
-	of, ok := b.copies.Of(slot)
-	if !ok || of != p || !b.copies.Reserve(slot) || b.copies.Unclaimed(slot) {
+	if !b.copies.areOf(slot, p) || b.state(slot) != Reserve {
 		return
 	}
 
@@ -129,8 +118,8 @@ func (b *Barrier) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
 	b.forgetBackup(slot)
 	delete(b.reserved, slot)
 
-	tag := b.copies.tags[slot].Load() &^ reserveCopy
-	b.copies.change(slot, tag, func() { b.slots.Remove(slot, foreign, Redundant) })
+	settled := holding{state: Replica, second: b.copies.second(slot), sender: b.copies.find(p)}
+	b.transition(slot, settled, func() { b.slots.Remove(slot, foreign, Redundant) })
 }
 
 // spareReserve ends the export of entries that are a reserve, and reports whether they are one. Until now they

@@ -16,7 +16,9 @@ func (s *exportEnds) Export(slot uint16, _ Export) { s.asReplica = append(s.asRe
 func TestAReserveRefusedCopiesWhileItsExportEnded(t *testing.T) {
 	slots := &exportEnds{copySlots: newCopySlots(1)}
 	b := NewBarrier(Peer{nodeID(0), 1}, slots, 1, func() time.Time { return time.Unix(1, 0) })
-	b.reserve(0, Peer{nodeID(1), 1}, 0)
+	b.enter(0, Parked)
+	b.enter(0, Exported)
+	b.reserve(0, Peer{nodeID(1), 1}, false)
 
 	var exported exportedSlot
 	exported.Entries = 1

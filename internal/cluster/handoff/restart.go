@@ -42,6 +42,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 		slot := uint16(s)
 		if c, ok := b.exported[slot]; ok && h == nil && !c.legacy {
 			b.giveUp(&c)
+			b.exported[slot] = c
 			if _, left := b.leftOver[slot]; !left && c.Used() { // no owner has acknowledged its changes
 				r.Parts = append(r.Parts, reconcile.Part{Slot: slot, Branch: reconcile.Branch{History: c.LeftOver(c.since.UnixMilli()), Changes: c.Changes}})
 			}
@@ -126,6 +127,8 @@ func (b *Barrier) parkUnopened(suspects bool) {
 		if before.Process != 0 && before.Process != b.self.Process() {
 			h = new(blank.With(reconcile.Gap{Holder: before, At: at}))
 		}
+		b.forgetBackup(slot)
+		b.dropCopies(slot) // they must not be saved as the entries of this branch
 		b.setHistory(slot, h)
 		b.parked[slot] = parkedSlot{since: b.now()}
 	})

@@ -92,15 +92,7 @@ func NewRunner(o RunnerOptions) *Runner {
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
-	r.b.keepsCopies = o.KeepCopies
-	r.b.holdsCopies = o.HoldsCopies
-	r.b.missed = o.Missed
-	r.b.steady = o.Steady
-	r.b.moves = o.Moves
-	r.b.census = o.Census
-	if o.Linked != nil {
-		r.b.linked = o.Linked
-	}
+	r.b.o = o
 	r.rec.Seek(o.Seeds)
 	if r.o.Logger == nil {
 		r.o.Logger = slog.New(slog.DiscardHandler)

@@ -3,8 +3,6 @@ package handoff
 import (
 	"math/bits"
 	"slices"
-
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 // Copies are those of this node.
@@ -25,7 +23,7 @@ func (c *Copies) Tagged(yield func(slot uint16) bool) {
 // SlotsOf returns the slots for which Of returns p.
 func (c *Copies) SlotsOf(p Peer) (slots Set) {
 	for slot := range c.Tagged {
-		if of, held := c.Of(slot); held && of == p {
+		if c.areOf(slot, p) {
 			slots.Add(slot)
 		}
 	}
@@ -35,24 +33,25 @@ func (c *Copies) SlotsOf(p Peer) (slots Set) {
 
 // Senders returns the processes of which there are copies.
 func (c *Copies) Senders() (all []Peer) {
-	var before *copier
+	var before Peer
 	for slot := range c.Tagged {
-		if of := c.copierOf(c.tags[slot].Load()); of != nil && of != before {
-			before = of
-			if !slices.Contains(all, of.Peer) {
-				all = append(all, of.Peer)
-			}
+		of := c.sender(slot)
+		if of != before && of != (Peer{}) && !slices.Contains(all, of) {
+			all = append(all, of)
 		}
+		before = of
 	}
 
 	return all
 }
 
-// AcceptCopies is Barrier.AcceptCopies.
-func (r *Runner) AcceptCopies(p Peer, slot uint16, second bool) (why string) {
+// With runs fn under the lock of the barrier. It is for the methods that neither return Asks nor change serving
+// bits, such as those about copies. fn must not call the Runner.
+func (r *Runner) With(fn func(*Barrier)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.b.AcceptCopies(p, slot, second)
+
+	fn(r.b)
 }
 
 // Alive tells whether the targets name that process of a member.
@@ -70,80 +69,11 @@ func (r *Runner) SetSyncer(s Syncer) {
 	r.b.syncer = s
 }
 
-// EndCopies is Barrier.EndCopies.
-func (r *Runner) EndCopies(p Peer, slot uint16) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.EndCopies(p, slot)
-}
-
-// Sealable is Barrier.Sealable.
-func (r *Runner) Sealable() map[uint16]int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.Sealable()
-}
-
-// SealCopies is Barrier.SealCopies.
-func (r *Runner) SealCopies(p Peer, slot uint16, born int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.SealCopies(p, slot, born)
-}
-
 // DropCopies is Barrier.DropCopies.
-func (r *Runner) DropCopies(keep func(slot uint16, of Peer) bool) int {
+func (r *Runner) DropCopies(keep func(slot uint16, of Peer) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.b.DropCopies(keep)
-}
-
-// DisplaceCopies is Barrier.DisplaceCopies.
-func (r *Runner) DisplaceCopies(belongHere func(slot uint16, of Peer) bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	r.b.DisplaceCopies(belongHere)
-}
-
-// ClaimReserve is Barrier.ClaimReserve.
-func (r *Runner) ClaimReserve(p Peer, slot uint16, second bool, outdated reconcile.Filter) (why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	return r.b.ClaimReserve(p, slot, second, outdated)
-}
-
-// SettleReserve is Barrier.SettleReserve.
-func (r *Runner) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	r.b.SettleReserve(p, slot, foreign)
-}
-
-// DisclaimReserve is Barrier.DisclaimReserve.
-func (r *Runner) DisclaimReserve(p Peer, slot uint16) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	r.b.DisclaimReserve(p, slot)
-}
-
-// PassCopies is Barrier.PassCopies.
-func (r *Runner) PassCopies(p Peer, slot uint16) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	r.b.PassCopies(p, slot)
-}
-
-// RankCopies is Barrier.RankCopies.
-func (r *Runner) RankCopies(p Peer, slot uint16, second bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	r.b.RankCopies(p, slot, second)
+	r.b.DropCopies(keep)
 }
 
 // Served returns the serving bits as they are between two agreements.

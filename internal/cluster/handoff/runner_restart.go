@@ -2,13 +2,6 @@ package handoff
 
 import "github.com/ringcache/ringcache/internal/cluster/reconcile"
 
-// Keep is Barrier.Keep.
-func (r *Runner) Keep(lend bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.Keep(lend)
-}
-
 // Save is Barrier.Save. It also tells whether the node was still seeking its cluster.
 func (r *Runner) Save(how Parting) (_ *reconcile.Inventory, seeking bool) {
 	r.mu.Lock()
@@ -29,13 +22,6 @@ func (r *Runner) Restore(inventory *reconcile.Inventory, was Previous) {
 		r.rec.Expect(id, r.o.Log.Now()+until-inventory.Now)
 	}
 	r.b.Restore(inventory, was)
-}
-
-// Trust is Barrier.Trust.
-func (r *Runner) Trust() (slots int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.Trust()
 }
 
 // Whole reports whether no branch is known that has yet to be merged with one of this node.

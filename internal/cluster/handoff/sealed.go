@@ -37,7 +37,7 @@ func (b *Barrier) Sealable() map[uint16]int64 {
 
 // SealCopies takes the word of p that the copies of a slot have all of its changes.
 func (b *Barrier) SealCopies(p Peer, slot uint16, born int64) {
-	if of, ok := b.copies.Of(slot); ok && of == p && !b.copies.Reserve(slot) {
+	if b.copies.areOf(slot, p) && !b.copies.Reserve(slot) {
 		b.seals[slot] = seal{p.Process(), born}
 	}
 }

@@ -55,14 +55,9 @@ func largestSecond(parts []reported) (from Export) {
 
 // RankCopies takes the word of p on whether another node has the first copies of a slot.
 func (b *Barrier) RankCopies(p Peer, slot uint16, second bool) {
-	if of, ok := b.copies.Of(slot); !ok || of != p || b.copies.Unclaimed(slot) {
-		return
-	}
-
-	if second {
-		b.copies.tags[slot].Or(secondCopy)
-	} else {
-		b.copies.tags[slot].And(^uint32(secondCopy))
+	if h := b.copies.holding(slot); b.copies.areOf(slot, p) && !h.state.isUnfed() {
+		h.second = second
+		b.transition(slot, h, nil)
 	}
 }
 
@@ -80,14 +75,14 @@ func (b *Barrier) guardsCopies(slot uint16, asker Peer) bool {
 func (b *Barrier) DisplaceCopies(belongHere func(slot uint16, of Peer) bool) {
 	afterLoss := b.now().Sub(b.lostMember) < settleAfter
 
-	for slot := range uint16(len(b.history)) {
-		of, ok := b.copies.sender(slot)
-		if !ok || !b.Owns(of, slot) || b.copies.Unclaimed(slot) || b.copies.isBackup(slot) || belongHere(slot, of) {
+	for slot := range b.copies.Tagged {
+		of := b.copies.sender(slot)
+		if !b.Owns(of, slot) || b.copies.Unclaimed(slot) || b.state(slot).isBackup() || belongHere(slot, of) {
 			continue
 		}
 
 		if afterLoss && !b.copies.CrowdedOut(slot) {
-			b.reserve(slot, of, secondCopy)
+			b.reserve(slot, of, true)
 		} else {
 			b.dropCopies(slot)
 		}

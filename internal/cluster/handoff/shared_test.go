@@ -9,7 +9,7 @@ import (
 
 func TestEverySlotHadItsOwnCopyOfOneHistory(t *testing.T) {
 	const slots = 1000
-	b := &Barrier{history: make([]*reconcile.History, slots)}
+	b := &Barrier{history: make([]*reconcile.History, slots), copies: newCopies(slots)}
 	distinct := map[*reconcile.History]bool{}
 
 	for slot := uint16(0); slot < slots; slot += 3 {

@@ -148,7 +148,7 @@ func (a *Answer) text() string {
 	return strings.Join(words, " ")
 }
 
-func appendExports(words []string, list []Exported) []string {
+func appendExports(words []string, list []ExportedSlots) []string {
 	for _, o := range list {
 		words = append(words, strconv.FormatUint(o.Ask, 10), FormatRanges(o.Ranges))
 	}
@@ -180,13 +180,13 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	if len(words) > 1 && words[1][0] <= '9' {
 		a.Served = ranges(words[1])
 	}
-	exports := func(from int) (list []Exported) {
+	exports := func(from int) (list []ExportedSlots) {
 		for i := from; i > 1 && i+1 < len(words); i += 2 {
 			ask, other := strconv.ParseUint(words[i], 10, 64)
 			if other != nil {
 				break
 			}
-			list = append(list, Exported{ask, ranges(words[i+1])})
+			list = append(list, ExportedSlots{ask, ranges(words[i+1])})
 		}
 		return list
 	}

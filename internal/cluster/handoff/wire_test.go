@@ -15,12 +15,12 @@ func TestAgreementRoundTrip(t *testing.T) {
 		{},
 		{Served: some},
 		{Long: true},
-		{Long: true, Served: some, Exports: []Exported{{Ask: 7, Ranges: some}}},
+		{Long: true, Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}}},
 		{Served: some, Inventory: &reconcile.Inventory{Now: 9, Parts: []reconcile.Part{{Slot: 5}}}},
-		{Exports: []Exported{{Ask: 7, Ranges: some}}},
-		{Served: some, Exports: []Exported{{Ask: 7, Ranges: some}, {Ask: 18446744073709551615, Ranges: more}}},
-		{Served: some, Exports: []Exported{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some}},
-		{Exports: []Exported{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some,
+		{Exports: []ExportedSlots{{Ask: 7, Ranges: some}}},
+		{Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}, {Ask: 18446744073709551615, Ranges: more}}},
+		{Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some}},
+		{Exports: []ExportedSlots{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some,
 			Lagging: []SlotKey{{Slot: 5, Key: []byte("a b:\r\n\x00")}, {Slot: 9, Key: []byte{}}, {Slot: 9, Key: []byte("=")}}}},
 	} {
 		v.Agreed = true

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -52,9 +53,12 @@ func (v *Receiver) take(a *arrival, b *Batch) {
 
 		switch r.kind {
 		case recordAsk:
-		case recordReset, recordClaim, recordSettle, recordEnd, recordSeal, recordRank, recordPassed, recordCount:
+		case recordCount:
+			v.unlock(a)
+			a.answer.Keys = v.countCopies(a.in.peer, r.key)
+		case recordReset, recordClaim, recordSettle, recordEnd, recordSeal, recordRank, recordPassed:
 			v.unlock(a) // the barrier's lock comes first
-			v.changeSlot(a, &r)
+			v.run.With(func(barrier *handoff.Barrier) { v.changeSlot(barrier, a, &r) })
 		default:
 			v.changeCopies(a, &r)
 		}
@@ -107,41 +111,39 @@ func (v *Receiver) unlock(a *arrival) {
 }
 
 // changeSlot carries out a record that is for the barrier.
-func (v *Receiver) changeSlot(a *arrival, r *record) {
+func (v *Receiver) changeSlot(b *handoff.Barrier, a *arrival, r *record) {
 	p := a.in.peer
 	refused := &a.in.untold.refused
 
 	switch r.kind {
 	case recordReset:
 		refused.remove(r.slot) // that was about the copies before
-		if r.ttl == resetMirror || v.run.AcceptCopies(p, r.slot, r.ttl == resetSecond) != "" {
+		if r.ttl == resetMirror || b.AcceptCopies(p, r.slot, r.ttl == resetSecond) != "" {
 			// What is here of it from before is not kept up to date any more.
-			v.run.EndCopies(p, r.slot)
+			b.EndCopies(p, r.slot)
 			refused.add(r.slot)
 		}
 	case recordClaim:
 		refused.remove(r.slot)
-		if !v.takeClaim(p, r) {
+		if !v.takeClaim(b, p, r) {
 			refused.add(r.slot)
 		}
 	case recordSettle:
-		v.takeSettlement(p, r)
+		b.SettleReserve(p, r.slot, reconcile.Filter{Only: fingerprintsOf(r.key)})
 	case recordEnd:
 		if r.ttl == endReserve {
-			v.run.DisclaimReserve(p, r.slot)
+			b.DisclaimReserve(p, r.slot)
 		} else {
-			v.run.EndCopies(p, r.slot)
+			b.EndCopies(p, r.slot)
 		}
 	case recordSeal:
 		a.in.sealedAt.Store(v.eng.Now() - a.late)
 		a.in.sealed.Store(p.Boot)
-		v.run.SealCopies(p, r.slot, max(v.eng.Now()-a.late-r.ttl, 1))
+		b.SealCopies(p, r.slot, max(v.eng.Now()-a.late-r.ttl, 1))
 	case recordRank:
-		v.run.RankCopies(p, r.slot, r.ttl == resetSecond)
+		b.RankCopies(p, r.slot, r.ttl == resetSecond)
 	case recordPassed:
-		v.run.PassCopies(p, r.slot)
-	case recordCount:
-		a.answer.Keys = v.countCopies(p, r.key)
+		b.PassCopies(p, r.slot)
 	}
 }
 

@@ -177,23 +177,18 @@ func (t *target) eachFingerprint(slot uint16, fn func(fingerprint uint32)) {
 }
 
 // takeClaim carries out a recordClaim, and reports whether copies of its slot are kept.
-func (v *Receiver) takeClaim(p handoff.Peer, r *record) bool {
+func (v *Receiver) takeClaim(b *handoff.Barrier, p handoff.Peer, r *record) bool {
 	outdated := reconcile.Filter{Changed: fingerprintsOf(r.key)}
-	if v.run.ClaimReserve(p, r.slot, r.ttl == resetSecond, outdated) == "" {
+	if b.ClaimReserve(p, r.slot, r.ttl == resetSecond, outdated) == "" {
 		return true
 	}
 
 	// The Views may not agree yet, and the claim will come again. But copies that were fed are not any more.
 	if !v.run.Copies().Unclaimed(r.slot) {
-		v.run.EndCopies(p, r.slot)
+		b.EndCopies(p, r.slot)
 	}
 
 	return false
-}
-
-// takeSettlement carries out a recordSettle.
-func (v *Receiver) takeSettlement(p handoff.Peer, r *record) {
-	v.run.SettleReserve(p, r.slot, reconcile.Filter{Only: fingerprintsOf(r.key)})
 }
 
 func fingerprintsOf(list []byte) map[uint32]bool {

@@ -3,6 +3,7 @@ package control
 import (
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -23,7 +24,8 @@ func (s *Service) trustAll(user string) (slots int64, err error) {
 
 // trust does this node's part of TRUST.
 func (s *Service) trust(user string) int {
-	slots := s.o.Barrier.Trust()
+	var slots int
+	s.o.Barrier.With(func(b *handoff.Barrier) { slots = b.Trust() })
 	if slots > 0 {
 		s.warn(event.New(event.Trusted, slots).By(user))
 	}

@@ -46,7 +46,8 @@ type Evidence struct {
 	Loss    Loss    `json:"loss"`
 	Gone    []Gone  `json:"gone"` // the oldest first
 
-	OtherDBs []int `json:"other_dbs"` // in which it has or remembers a key of that name
+	OtherDBs []int  `json:"other_dbs"` // in which it has or remembers a key of that name
+	State    string `json:"state"`     // a handoff.State; missing up to release 31a2399
 }
 
 // Loss says that a holder of the slot vanished with its entries.
@@ -103,6 +104,7 @@ func (w *Inspector) Inspect(name []byte) Evidence {
 	slot := ring.Slot(dbkey.Key(name))
 	t := evidenceOf(w.eng.Trace(slot, name))
 	t.OtherDBs = w.otherDatabases(slot, name)
+	t.State = w.barrier.Copies().State(slot).String()
 	h := w.barrier.History(slot)
 	for _, term := range h.Terms {
 		t.Holders = append(t.Holders, int64(term.Process))

@@ -3,6 +3,7 @@ package missreason
 import (
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
@@ -39,6 +40,9 @@ func Judge(slot uint16, owner string, members []Member, now int64) controlapi.Wh
 			continue
 		}
 		h.members = append(h.members, m)
+		if m.State != "" && m.State != handoff.Empty.String() {
+			w.States = append(w.States, controlapi.SlotState{Node: m.Addr, State: m.State})
+		}
 		if m.Serving && h.owner.Addr != owner {
 			h.owner, w.Owner = m, m.Addr
 		}

@@ -41,7 +41,8 @@ type Why struct {
 	Text   string   `json:"text"`   // the cause as an English sentence
 	Advice string   `json:"advice"` // what to do, in English; may be empty
 
-	Elsewhere []WhyIn `json:"elsewhere"` // only for a key that is not present
+	States    []SlotState `json:"states"`    // of the members that hold anything of the slot, and say so
+	Elsewhere []WhyIn     `json:"elsewhere"` // only for a key that is not present
 }
 
 // WhyIn is what became of a key of the same name in another database.
@@ -49,4 +50,10 @@ type WhyIn struct {
 	DB    int    `json:"db"`
 	Cause string `json:"cause"`
 	Text  string `json:"text"`
+}
+
+// SlotState says what one member holds of a slot.
+type SlotState struct {
+	Node  string `json:"node"`  // address
+	State string `json:"state"` // docs/reference/command-line.md lists them
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -96,6 +97,15 @@ func (w *world) audit() (done bool) {
 		}
 	}
 	return done
+}
+
+// checkStates holds a process to the table of a slot's states. w.mu is held.
+func (w *world) checkStates(p *process) {
+	p.node.Barrier().With(func(b *handoff.Barrier) {
+		if err := b.Check(); err != nil {
+			w.report("state", "%s: %v", p, err)
+		}
+	})
 }
 
 func (w *world) checkSlots(s *site) {

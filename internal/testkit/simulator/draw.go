@@ -37,7 +37,7 @@ const maxSpent = 20 * time.Minute
 func Draw(seed uint64) Script {
 	d := &author{Rand: rand.New(rand.NewPCG(seed, 0x72696e67)), up: map[string]bool{}, used: map[string]bool{}}
 	if seed%3 == 2 {
-		d.drawFailovers()
+		d.drawFailovers(seed)
 		d.addPressure()
 		d.addRebuild(seed)
 		d.addCompression(seed)

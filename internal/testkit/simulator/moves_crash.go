@@ -17,8 +17,11 @@ var failovers = []func(d *author){
 }
 
 // drawFailovers draws a cluster with replicas that loses an owner, and then goes on with any moves.
-func (d *author) drawFailovers() {
+func (d *author) drawFailovers(seed uint64) {
 	d.setUpReplicas()
+	if seed%24 == 23 {
+		d.failInJoin()
+	}
 	pick(d, failovers)(d)
 	d.interlude()
 
@@ -109,6 +112,30 @@ func (d *author) crashOwner() {
 	if d.chance(50) {
 		d.restart(victims)
 	}
+}
+
+// failInJoin has a giver fail as it agrees, or any node at any moment of a join, whose agreements may be long ones.
+func (d *author) failInJoin() {
+	running := d.running()
+	joiner := d.unused()[:1]
+
+	switch {
+	case len(running) > 2 && d.chance(50):
+		by := pick(d, []string{"kill", "freeze"})
+		d.say("trip %s %s by=%s after=%v", running[0], joiner[0], by, d.around(lastWordWithin))
+		d.startNodes(joiner) // trip does nothing on some sites
+		if by == "kill" {
+			d.endNodes("kill", running[:1], "")
+		}
+	default:
+		d.startNodes(joiner)
+		d.say("late %s %dms", joiner[0], pick(d, []int{0, 1300, 2500}))
+		d.say("wait %v", d.around(10*time.Second))
+		d.endNodes("kill", d.running()[:1], "")
+		d.say("heal")
+	}
+
+	d.say("wait settled")
 }
 
 // crashTwo takes as many nodes as there are copies.

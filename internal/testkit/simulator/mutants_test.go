@@ -112,6 +112,14 @@ var mutants = []mutant{
 		finding: "lost",
 	},
 	{
+		name:    "a reserve skips a state",
+		file:    "handoff/export.go",
+		right:   "b.enter(slot, Exported)",
+		wrong:   "",
+		script:  "giver-crashes-in-a-join",
+		finding: "state",
+	},
+	{
 		name:    "fading removes nothing",
 		file:    "handoff/fade.go",
 		right:   "b.slots.Fade(slot, f.Before, f.done, to, why)",

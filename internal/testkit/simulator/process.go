@@ -46,7 +46,9 @@ type process struct {
 	lag     atomic.Int64       // by how many nanoseconds its copies are delayed
 	lagsTo  atomic.Value       // see delayCopies
 
-	lagsInAll atomic.Bool // not only in its copies
+	losesAgreement atomic.Bool // see trip
+	lostAgreement  atomic.Bool
+	lagsInAll      atomic.Bool // not only in its copies
 
 	killed chan struct{} // closed when it has crashed
 	done   chan struct{} // closed when it has ended
@@ -299,6 +301,7 @@ func (w *world) endOf(p *process, err error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.checkStates(p)
 	w.note("END %s by %s: %v", p, p.ending, err)
 	p.ended = time.Now()
 	p.machine.process, p.machine.last = nil, p

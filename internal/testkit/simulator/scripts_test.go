@@ -61,6 +61,9 @@ func runScripts(t *testing.T, paths []string) {
 			if s[0].Options["compress"] != "" && r.Counts[compressedEntries] == 0 {
 				t.Error("the script has compressed nothing")
 			}
+			if slices.ContainsFunc(s, func(a Act) bool { return a.Verb == "trip" }) && r.Counts["act trip"] == 0 {
+				t.Error("no giver was tripped")
+			}
 			for _, f := range r.Findings {
 				t.Error(f)
 			}

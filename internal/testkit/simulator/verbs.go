@@ -44,6 +44,7 @@ var verbs = map[string]verb{
 	"blip":    {"NODE [by=cut|freeze]", 1, (*world).blip},
 	"relapse": {"NODE [by=cut|freeze]", 1, (*world).relapse},
 	"strand":  {"NODE [by=cut|freeze]", 1, (*world).strand},
+	"trip":    {"GIVER TAKER [by=kill|freeze|both] [after=DURATION]", 2, (*world).trip},
 	"outrun":  {"NODE [by=lag|restart]", 1, (*world).outrun},
 	"heal":    {"", 0, func(w *world, _ Act) bool { return w.heal() }},
 	"outage":  {"DURATION", 1, (*world).outage},

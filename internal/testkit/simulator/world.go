@@ -138,6 +138,12 @@ func (w *world) play(a Act) {
 	if verbs[a.Verb].do(w, a) {
 		w.count("act " + a.Verb)
 	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.all() {
+		w.checkStates(p)
+	}
 }
 
 func (w *world) close() {
