@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -127,7 +128,7 @@ type Barrier struct {
 	seals  map[uint16]seal         // of slots with copies, or whose copies have taken over
 	agreed map[Peer]*agreement     // those of the last copyHold, and some older ones
 
-	nextRetiring time.Time            // when kept copies are looked at next; zero: there are none
+	nextRetiring time.Time            // when kept copies are looked at next
 	lostMember   time.Time            // when a member vanished last
 	reserved     map[uint16]time.Time // since when the copies of a slot are a reserve
 	backups      map[uint16]backup
@@ -213,8 +214,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.parkReported()
 	b.meet(t)
 	b.endExports(func(taker Peer) bool {
-		now, ok := t.peer(taker.ID)
-		return !ok || now != taker && b.alive(taker)
+		return t.index(taker.ID) < 0 || (b.alive(taker) && !slices.Contains(t.Members, taker))
 	})
 	b.noteDepartures(t)
 	b.noteLostMembers(t)
@@ -277,11 +277,7 @@ func (b *Barrier) meet(t *Targets) {
 			b.unasked[m.ID] = struct{}{}
 		}
 	}
-	for id := range b.unasked {
-		if t.index(id) < 0 {
-			delete(b.unasked, id)
-		}
-	}
+	maps.DeleteFunc(b.unasked, func(id topology.NodeID, _ struct{}) bool { return t.index(id) < 0 })
 }
 
 func (b *Barrier) ask(to topology.NodeID, want *Set, whole bool) Ask {
@@ -340,7 +336,7 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	p.awaited = false
 	p.agreed = answer.Agreed && !late
 	b.pending[a.To] = p
-	peer, _ := b.cur.peer(a.To)
+	peer := b.cur.Members[b.cur.index(a.To)] // an Ask is pending only under its own targets
 	b.noteStarvation(&answer)
 	if answer.Ready && b.beginsSteps(peer, answer.took) {
 		b.step = stepSlots

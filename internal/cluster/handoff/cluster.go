@@ -35,14 +35,6 @@ func (b *Barrier) triedNodes() (nodes []uint64) {
 	return nodes
 }
 
-// triedCount is the number of triedNodes.
-func (b *Barrier) triedCount() int {
-	if slices.Contains(b.untried, b.self) {
-		return len(b.cur.Members) - len(b.untried) + 1
-	}
-	return len(b.cur.Members) - len(b.untried)
-}
-
 func isPrivate(p reconcile.Part) bool { return p.Private != 0 }
 
 // meetCluster takes the cluster of a member's agreement.
@@ -117,7 +109,7 @@ func (b *Barrier) tickCluster() {
 		return
 	}
 	c := was
-	c.Members = max(c.Members, uint64(b.triedCount()))
+	c.Members = max(c.Members, uint64(len(b.triedNodes())))
 	seeking := b.seeking || len(b.glimpsed) > 0
 	c.Complete = c.Complete || b.owning && !seeking
 	c.Proven = c.Proven || b.now().Sub(b.born) >= reconcile.ProvenAfter

@@ -1,6 +1,7 @@
 package handoff
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,7 +30,10 @@ type Copies struct {
 }
 
 func newCopies(slots int) *Copies {
-	return &Copies{words: make([]atomic.Uint32, slots), tagged: make([]atomic.Uint64, (slots+63)/64)}
+	c := &Copies{words: make([]atomic.Uint32, slots), tagged: make([]atomic.Uint64, (slots+63)/64)}
+	c.peers.Store(new([]*copier))
+
+	return c
 }
 
 // copier is a process whose copies were accepted. Each has a lock of its own, so streams do not wait for each other.
@@ -110,23 +114,15 @@ func (w Writing) Unlock() {
 
 // Held returns the slots with copies of p. The backup of a move that was called off is left out, so that p begins its
 // copies anew. During the move, that would only end the backup.
-func (c *Copies) Held(p Peer) (s Set) {
-	tag := c.find(p)
-	for slot := range c.Tagged {
-		if h := c.holding(slot); tag != 0 && h.sender == tag && !h.state.isUnfed() && h.state != CalledOff {
-			s.Add(slot)
-		}
-	}
-	return s
+func (c *Copies) Held(p Peer) Set {
+	return c.slotsOf(p, func(s State) bool { return !s.isUnfed() && s != CalledOff })
 }
 
 // find returns the tag of p, 0 if there is none.
 func (c *Copies) find(p Peer) uint16 {
-	if all := c.peers.Load(); all != nil {
-		for i := len(*all) - 1; i >= 0; i-- { // the latest are the likely ones
-			if (*all)[i].Peer == p {
-				return uint16(i + 1)
-			}
+	for i, of := range slices.Backward(*c.peers.Load()) { // the latest are the likely ones
+		if of.Peer == p {
+			return uint16(i + 1)
 		}
 	}
 	return 0
@@ -137,10 +133,7 @@ func (c *Copies) tagFor(p Peer) uint16 {
 	if tag := c.find(p); tag != 0 {
 		return tag
 	}
-	var all []*copier
-	if old := c.peers.Load(); old != nil {
-		all = *old
-	}
+	all := *c.peers.Load()
 	if len(all) == maxCopied {
 		return 0
 	}
@@ -158,11 +151,7 @@ type agreement struct {
 // noteAgreement remembers an agreement for as long as it can matter.
 func (b *Barrier) noteAgreement(asker Peer, ranges []Range, life time.Duration) {
 	now := b.now()
-	for p, a := range b.agreed {
-		if !now.Before(a.until) {
-			delete(b.agreed, p)
-		}
-	}
+	maps.DeleteFunc(b.agreed, func(_ Peer, a *agreement) bool { return !now.Before(a.until) })
 	a := b.agreed[asker]
 	if a == nil {
 		a = new(agreement)
@@ -188,20 +177,15 @@ func (b *Barrier) agreedLately(p Peer, slot uint16) bool {
 
 // alive tells whether the targets name that process of a member.
 func (b *Barrier) alive(p Peer) bool {
-	if b.cur == nil {
-		return false
-	}
-	i := b.cur.index(p.ID)
-	return i >= 0 && b.cur.Members[i].Boot == p.Boot
+	return b.cur != nil && slices.Contains(b.cur.Members, p)
 }
 
 // refusesCopies returns why a slot can hold no copies of p; "" if it can.
 func (b *Barrier) refusesCopies(p Peer, slot uint16) string {
-	if b.retired || b.cur == nil {
+	switch {
+	case b.retired || b.cur == nil:
 		return "this node has no place in the cluster"
-	}
-	switch owner, ok := b.cur.owner(slot); {
-	case !ok || owner != p.ID || p.ID == b.self.ID || !b.alive(p):
+	case !b.Owns(p, slot) || p.ID == b.self.ID:
 		return "another process owns the slot"
 	case b.state(slot) == Served:
 		return "this node serves the slot"
@@ -271,8 +255,8 @@ func (b *Barrier) DropCopies(keep func(slot uint16, of Peer) bool) {
 
 // Owns tells whether the targets name that process the owner of a slot.
 func (b *Barrier) Owns(p Peer, slot uint16) bool {
-	owner, ok := b.cur.owner(slot)
-	return ok && owner == p.ID && b.alive(p)
+	owner, ok := b.cur.ownerPeer(slot)
+	return ok && owner == p
 }
 
 func (b *Barrier) dropCopies(slot uint16) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // copySlots is an engine with as much of content as matters here.
@@ -243,5 +244,22 @@ func TestRefillsRanWhileClientsWaitedForARestart(t *testing.T) {
 	b.Answered(asks[0], Answer{Agreed: true})
 	if why := b.AcceptCopies(other, 1, false); why != "" {
 		t.Error(why)
+	}
+}
+
+func TestJoiningProcessTookTheRefillOfItsPredecessor(t *testing.T) {
+	view, err := topology.NewView(topology.Params{}, nil, []topology.Member{
+		{ID: nodeID(0), Boot: 2, Host: "a", Port: 1, Weight: 1, State: topology.Joining},
+		{ID: nodeID(1), Boot: 1, Host: "b", Port: 1, Weight: 1, State: topology.Active},
+	}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	b := NewBarrier(Peer{nodeID(0), 2}, newCopySlots(MaxSlots), MaxSlots, time.Now)
+	b.o.Steady = func(Peer) bool { return true }
+	b.Adopt(TargetsOf(view))
+	if why := b.AcceptCopies(Peer{nodeID(1), 1}, 0, false); !strings.Contains(why, "its own slots") {
+		t.Errorf("the refusal is %q", why)
 	}
 }

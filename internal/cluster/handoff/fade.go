@@ -24,13 +24,9 @@ func (f fading) doubted() int64 {
 
 // setHistory gives a slot the history of its branch; nil: there is none here.
 func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
-	if h != nil && h.HasCopies() {
-		if b.o.KeepCopies {
-			h = h.KeepingCopies()
-		}
-		b.planRetiring()
+	if h != nil && b.o.KeepCopies {
+		h = h.KeepingCopies()
 	}
-
 	if h != nil && b.history[slot] == nil {
 		b.enter(slot, Parked)
 	}

@@ -15,23 +15,16 @@ const retireEvery = time.Minute
 
 // retireKept makes ordinary entries of copies that have been kept for long enough.
 func (b *Barrier) retireKept() {
-	if b.nextRetiring.IsZero() || b.now().Before(b.nextRetiring) {
+	if b.now().Before(b.nextRetiring) {
 		return
 	}
 
-	b.nextRetiring = time.Time{}
+	b.nextRetiring = b.now().Add(retireEvery)
 	now := b.millis()
 	for slot, h := range b.history {
 		if h != nil && h.HasKeptCopies() {
 			b.history[slot] = h.RetiringCopies(now) // what fades stays the same
-			b.planRetiring()
 		}
-	}
-}
-
-func (b *Barrier) planRetiring() {
-	if b.nextRetiring.IsZero() {
-		b.nextRetiring = b.now().Add(retireEvery)
 	}
 }
 

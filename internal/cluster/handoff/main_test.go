@@ -16,6 +16,7 @@ import (
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // the models clone a world for each step, and collecting those takes a quarter of their time
 
+	handoff.BeStrict()
 	handoff.RealSlots = func(e *engine.Engine) handoff.Slots {
 		return transfer.New(transfer.Options{Engine: e, Send: func(context.Context, handoff.Peer, bool, [][]byte) (resp.Value, error) {
 			return resp.Value{}, errs.ErrUnavailable

@@ -215,6 +215,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		if results[i].Unsure {
 			results[i].PurgeInDoubt(&branches[i], b.slots.RecentPurges(nil))
 		}
+		b.count(results[i].Rules)
 		if results[i].ServedOldValues() {
 			b.slots.Outdated(slot)
 		}
@@ -227,7 +228,6 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	h, _ = h.FilesBack(blank.After).Without(b.isConfirmed).Verified(b.roster, now)
 	b.setHistory(slot, &h)
-	b.countRules(results)
 	if local >= 0 {
 		b.keep(slot, &parts[local], results[local])
 	}
@@ -264,12 +264,6 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 // overlaps is Import.Overlaps. Entries that the merge has found out of date must still arrive, to be reported.
 func overlaps(local, source *reconcile.Result) bool {
 	return !local.Drop && !local.Unsure && !source.Served && (source.IsZero() || source.Copies)
-}
-
-func (b *Barrier) countRules(results []reconcile.Result) {
-	for _, f := range results {
-		b.count(f.Rules)
-	}
 }
 
 func (b *Barrier) count(rules reconcile.Rules) {

@@ -153,18 +153,14 @@ func (r *Runner) Quiesce() (resume func()) {
 func (r *Runner) Pause(ctx context.Context) (resume func()) {
 	for {
 		resume = r.Quiesce()
-		if !r.takesOver() || ctx.Err() != nil {
+		var taking bool
+		r.With(func(*Barrier) { taking = r.taking })
+		if !taking || ctx.Err() != nil {
 			return resume
 		}
 		resume()
 		await.Sleep(ctx, repeatMin)
 	}
-}
-
-func (r *Runner) takesOver() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.taking
 }
 
 // waitWhile is called under mu, and gives it up while it waits.
@@ -239,29 +235,23 @@ func (r *Runner) Taken(by Peer, ranges, full []Range) {
 	}
 }
 
-// DropExported drops all content that is kept for other nodes.
-func (r *Runner) DropExported() {
+// change is With for what may change exports or serving bits.
+func (r *Runner) change(fn func(*Barrier)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.b.DropExported()
+
+	fn(r.b)
 	r.changed.Notify()
 }
+
+// DropExported drops all content that is kept for other nodes.
+func (r *Runner) DropExported() { r.change((*Barrier).DropExported) }
 
 // Flushed is Barrier.Flushed.
-func (r *Runner) Flushed() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.Flushed()
-	r.changed.Notify()
-}
+func (r *Runner) Flushed() { r.change((*Barrier).Flushed) }
 
 // FlushingDB is Barrier.FlushingDB.
-func (r *Runner) FlushingDB(db engine.DB) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.FlushingDB(db)
-	r.changed.Notify()
-}
+func (r *Runner) FlushingDB(db engine.DB) { r.change(func(b *Barrier) { b.FlushingDB(db) }) }
 
 // Counts returns the figures of the barrier.
 func (r *Runner) Counts() Counts {

@@ -21,9 +21,12 @@ func (c *Copies) Tagged(yield func(slot uint16) bool) {
 }
 
 // SlotsOf returns the slots for which Of returns p.
-func (c *Copies) SlotsOf(p Peer) (slots Set) {
+func (c *Copies) SlotsOf(p Peer) Set { return c.slotsOf(p, State.takesOver) }
+
+func (c *Copies) slotsOf(p Peer, in func(State) bool) (slots Set) {
+	tag := c.find(p)
 	for slot := range c.Tagged {
-		if c.areOf(slot, p) {
+		if h := c.holding(slot); tag != 0 && h.sender == tag && in(h.state) {
 			slots.Add(slot)
 		}
 	}
@@ -64,16 +67,12 @@ func (r *Runner) Alive(p Peer) bool {
 // SetSyncer says who knows which copies at a taker are the latest. It must be called
 // before the first Adopt.
 func (r *Runner) SetSyncer(s Syncer) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.syncer = s
+	r.With(func(b *Barrier) { b.syncer = s })
 }
 
 // DropCopies is Barrier.DropCopies.
 func (r *Runner) DropCopies(keep func(slot uint16, of Peer) bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.DropCopies(keep)
+	r.With(func(b *Barrier) { b.DropCopies(keep) })
 }
 
 // Served returns the serving bits as they are between two agreements.

@@ -101,7 +101,7 @@ func (c *Copies) holding(slot uint16) holding {
 func (c *Copies) State(slot uint16) State { return c.holding(slot).state }
 
 // strict makes a transition that states lacks panic. Tests and builds with the tag invariant set it.
-var strict bool
+var strict = invariants
 
 // transition is the only function that changes the state of a slot, or its serving bit. prepare, if not nil, changes
 // the entries first. Meanwhile no stream writes to them, and readers see no copies.
@@ -133,7 +133,8 @@ func (b *Barrier) transition(slot uint16, next holding, prepare func()) {
 	}
 	c.words[slot].Store(word)
 
-	if bit := uint64(1) << (slot % 64); next.sender == 0 {
+	bit := uint64(1) << (slot % 64)
+	if next.sender == 0 {
 		c.tagged[slot/64].And(^bit)
 	} else {
 		c.tagged[slot/64].Or(bit)

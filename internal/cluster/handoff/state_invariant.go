@@ -2,4 +2,4 @@
 
 package handoff
 
-func init() { strict = true }
+const invariants = true

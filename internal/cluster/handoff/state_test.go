@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-func init() { strict = true }
+// BeStrict is for TestMain, which is in the external test package.
+func BeStrict() { strict = true }
 
 // The diagram has the usual transitions, and the last column of the table below it has the others.
 func TestDiagramShowsTheTransitions(t *testing.T) {
@@ -46,7 +47,7 @@ func TestDiagramShowsTheTransitions(t *testing.T) {
 
 func TestCheckNoticesBrokenStates(t *testing.T) {
 	strict = false
-	defer func() { strict = true }()
+	defer BeStrict()
 
 	for want, spoil := range map[string]func(*Barrier){
 		"<nil>":                  func(*Barrier) {},

@@ -74,20 +74,8 @@ func (t *Targets) ownerPeer(slot uint16) (Peer, bool) {
 	return t.Members[t.Owner[slot]], true
 }
 
-// peer returns the process of a member.
-func (t *Targets) peer(id topology.NodeID) (Peer, bool) {
-	i := t.index(id)
-	if i < 0 {
-		return Peer{}, false
-	}
-	return t.Members[i], true
-}
-
 // owned returns the slots whose owner is the member at index i.
 func (t *Targets) owned(i int) (s Set) {
-	if i < 0 {
-		return s
-	}
 	for slot, o := range t.Owner {
 		if int(o) == i {
 			s.Add(uint16(slot))

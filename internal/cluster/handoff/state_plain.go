@@ -1,0 +1,5 @@
+//go:build !invariant
+
+package handoff
+
+const invariants = false
