@@ -127,7 +127,7 @@ func TestServeShutdown(t *testing.T) {
 
 // TestServeRestartInCluster: a node of a cluster that is stopped by SHUTDOWN SAVE and
 // is back before the others took it for dead has its entries; one that left by
-// SIGTERM has none, since the others own its slots meanwhile.
+// SIGTERM hands them over, and saves them too.
 func TestServeRestartInCluster(t *testing.T) {
 	base, dir := freePorts(t, 3), t.TempDir()
 	addr := func(i int) string { return devAddr(base + i) }
@@ -178,12 +178,10 @@ func TestServeRestartInCluster(t *testing.T) {
 		t.Errorf("the others have %d entries after it has left, want all %d", got, total)
 	}
 	nodes[1] = serve(1)
-	if log := nodes[1].stderr.String(); strings.Contains(log, "took over the entries of the previous process") {
-		t.Errorf("it took entries back that it had handed over:\n%s", log)
-	}
 	for _, p := range nodes {
 		p.stop(t, syscall.SIGTERM)
 	}
+	contains(t, nodes[1].stderr.String(), "took over the entries of the previous process")
 }
 
 // BenchmarkWarmRestart measures the restart of a real process that holds
