@@ -34,6 +34,7 @@ type pool struct {
 	mu      sync.Mutex
 	version uint32         // of the whole database
 	changes map[int]change // by row, in this period
+	storing map[int]int    // by row, the reads that have loaded it and not returned
 }
 
 // poolCache is how workers reach the cluster.
@@ -70,6 +71,7 @@ func (s *setting) belongsToPool(row int) bool {
 func (p *pool) send(ctx context.Context, period int) (stop func() pooled) {
 	p.tally.begin()
 	p.changes = map[int]change{}
+	p.storing = map[int]int{}
 
 	var running sync.WaitGroup
 	var inWindow map[counter]int
@@ -131,7 +133,7 @@ func (p *pool) read(ctx context.Context, number int) error {
 	p.mu.Unlock()
 
 	key := p.rows.key(number)
-	value, err := p.cache.fetch(ctx, key, func() []byte { return p.load(number) })
+	value, err := p.fetch(ctx, number)
 	p.tally.add(reads, 1)
 	if value == nil {
 		p.tally.add(failedReads, 1)
@@ -149,20 +151,35 @@ func (p *pool) read(ctx context.Context, number int) error {
 	return err
 }
 
-func (p *pool) load(number int) []byte {
-	p.tally.add(loads, 1)
-	p.rows.watch(number, missed)
+func (p *pool) fetch(ctx context.Context, number int) ([]byte, error) {
+	storing := p.storing // the SDK can load after its caller has given up, and so in the next period
+	loaded := 0
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		storing[number] -= loaded
+	}()
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	return p.cache.fetch(ctx, p.rows.key(number), func() []byte {
+		p.tally.add(loads, 1)
+		p.rows.watch(number, missed)
 
-	return p.rows.value(checker.Write{Key: number, Version: p.version})
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		loaded++
+		storing[number]++
+
+		return p.rows.value(checker.Write{Key: number, Version: p.version})
+	})
 }
 
 func (p *pool) change(ctx context.Context, number int) error {
 	p.mu.Lock()
 	p.version++
 	made := change{p.version, staleValues}
+	if p.storing[number] > 0 {
+		made.old = overtaken
+	}
 	p.mu.Unlock()
 
 	p.rows.watch(number, unwatched)

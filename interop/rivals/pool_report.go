@@ -39,6 +39,7 @@ func (results comparison) pools(w io.Writer) {
 			counting("failed", failedRequests),
 			{"p99, ms", func(p *period) string { return fmt.Sprintf("%.1f", 1000*p.Pools[i].P99.Seconds()) }},
 			counting("old reads after a failed delete", undeleted),
+			counting("after a race with a store", overtaken),
 			counting("after another", staleValues),
 			counting("torn", wrongValues),
 			{"first " + poolWindow.String() + ": failed reads", func(p *period) string {

@@ -32,6 +32,7 @@ const (
 	turnedAway  counter = "turned_away"
 	failedReads counter = "failed_reads"
 	undeleted   counter = "old_reads_after_a_failed_delete"
+	overtaken   counter = "old_reads_after_a_race" // the delete was sent while the old value was being stored
 )
 
 // confirmed counts those losses whose write WAIT had confirmed.
