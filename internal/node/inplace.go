@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -16,7 +15,6 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // This file is the node's part of a restart in place. To the cluster that is SHUTDOWN SAVE, or SIGTERM if it
@@ -162,7 +160,7 @@ func (p *inPlace) checkRestart() (check controlapi.RestartCheck, err error) {
 		return check, err
 	}
 	check.Boot = strconv.FormatUint(p.n.boot, 10)
-	if p.n.o.Program.WantsHandover() && p.hasStandIn() {
+	if p.n.o.Program.WantsHandover() && otherOwners(p.n.View(), p.n.id) > 0 { // without one, clients are better off waiting
 		check.HandoverMS = max(p.n.o.DrainLimit().Milliseconds(), 1)
 	}
 	p.forecastPause(&check)
@@ -171,13 +169,6 @@ func (p *inPlace) checkRestart() (check controlapi.RestartCheck, err error) {
 		return check, fmt.Errorf("the entries cannot be saved: %w; mend that, or restart the node by SIGTERM", err)
 	}
 	return check, nil
-}
-
-// hasStandIn tells whether another member would take slots. Without one, clients are better off waiting.
-func (p *inPlace) hasStandIn() bool {
-	return slices.ContainsFunc(p.n.View().Members(), func(m topology.Member) bool {
-		return m.ID != p.n.id && m.Weight > 0
-	})
 }
 
 func (p *inPlace) runningState() Running {

@@ -149,7 +149,8 @@ func (n *Node) restore(took time.Duration) {
 	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle,
 		ClockBack: a.ClockBack > 0, Entries: a.Entries, Large: a.Entries > handoff.StepEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
 	whole := slices.ContainsFunc(report.Parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
-	n.warm = warmStart{restored: whole || a.Bytes > n.o.MaxMemory/leftOverShare, members: note.Addrs, noted: true}
+	verifiable := n.eng.Now()-a.Stopped < handoff.KeepFor.Milliseconds() // later, the takers have forgotten their changes
+	n.warm = warmStart{restored: whole || (verifiable && a.Bytes > n.o.MaxMemory/leftOverShare), members: note.Addrs, noted: true}
 	if len(report.Parts) == 0 {
 		n.log.Info("started empty", append(args, "why", "the previous process has handed everything over")...)
 		return

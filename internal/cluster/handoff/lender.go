@@ -58,14 +58,24 @@ func (b *Barrier) expireLoans() {
 	}
 }
 
-// dropStrandedLoan drops what a warm file has lent to a taker that is gone, if others have entries of the slot.
+// dropStrandedLoan drops what a warm file has lent to a taker that is gone, if that has left copies.
 // Without the taker's changes the file's entries would be withheld, and would hide the taker's copies.
 func (b *Barrier) dropStrandedLoan(slot uint16, parts []reported, local int) {
-	replaces := func(p reported) bool { return !p.Stored && p.Entries > 0 && (p.Live || p.HasCopies()) }
+	replaces := func(p reported) bool { return !p.Stored && p.Entries > 0 && p.HasCopies() }
 
 	for i, file := range parts {
-		continues := func(p reported) bool { return !p.Stored && p.Covers(file.Given[len(file.Given)-1].Term) }
-		if !file.Stored || len(file.Given) == 0 || slices.ContainsFunc(parts, continues) || !slices.ContainsFunc(parts, replaces) {
+		if !file.Stored || len(file.Given) == 0 {
+			continue
+		}
+
+		// A history remembers the loans of earlier processes too. A final term behind the loan is that of a
+		// process which has saved the slot as its own.
+		loan := file.Given[len(file.Given)-1].Term
+		since := file.Terms[slices.Index(file.Terms, loan)+1:]
+		whole := slices.ContainsFunc(since, func(t reconcile.Term) bool { return t == reconcile.Final(t.Process) })
+
+		continues := func(p reported) bool { return (!p.Stored || len(p.Given) == 0) && p.Covers(loan) }
+		if whole || slices.ContainsFunc(parts, continues) || !slices.ContainsFunc(parts, replaces) {
 			continue
 		}
 

@@ -3,6 +3,8 @@ package handoff
 import (
 	"bytes"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 func FuzzParseNews(f *testing.F) {
@@ -37,5 +39,29 @@ func TestLenderHearsOnlyOfItsLoan(t *testing.T) {
 	n.Retire()
 	if n.Hear(own) {
 		t.Error("it has heard while its entries may be on their way into the file")
+	}
+}
+
+func TestWarmFileWasDroppedForALoanThatWasNotStranded(t *testing.T) {
+	lender := reconcile.Term{Process: 1, Ask: 1}
+	part := func(stored bool, h reconcile.History) reported {
+		return reported{Part: reconcile.Part{Branch: reconcile.Branch{History: h, Entries: 9, Stored: stored, Live: !stored}}}
+	}
+	file := func(terms ...reconcile.Term) reported {
+		return part(true, reconcile.History{Terms: terms, Given: []reconcile.Given{{Term: lender}}})
+	}
+	copies := part(false, reconcile.History{Gaps: []reconcile.Gap{{Copied: true}}})
+	takersFile := part(true, reconcile.History{Terms: []reconcile.Term{lender, reconcile.Final(2)}})
+
+	for name, parts := range map[string][]reported{
+		"stranded":             {file(lender), copies},
+		"served since":         {file(lender, reconcile.Final(3)), copies},
+		"the taker is late":    {file(lender), part(false, reconcile.History{})},
+		"the taker has a file": {file(lender), copies, takersFile},
+	} {
+		new(Barrier).dropStrandedLoan(0, parts, -1)
+		if dropped := parts[0].Entries == 0; dropped != (name == "stranded") {
+			t.Errorf("%s: dropped is %v", name, dropped)
+		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
 // The other rules are slow because each allows for a fault on this side: gossip waits for a refutation, and the mass
@@ -24,7 +26,8 @@ func (p *detector) seemsGone(q *peer) bool {
 // checkMajority declares q dead if it has been silent for TakeoverAfter, and is for most members.
 func (p *detector) checkMajority(now time.Time, q *peer) {
 	// Never less than the hold-down: q's agreements, and its check after a standstill, rest on that.
-	limit := max(p.takeover, p.hold)
+	// The last dial has begun a while ago, and a cut may have ended since.
+	limit := max(p.takeover, p.hold+timing.Answer+silentGap)
 	if q.outAt.After(q.failSince) { // its watchers began to count earlier, and the slots wait for the last verdict
 		limit = p.hold
 	}
