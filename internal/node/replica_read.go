@@ -82,7 +82,7 @@ func (c *copies) bridgesRestart(of handoff.Peer, slot uint16, age int64) bool {
 
 // isLatest tells whether a copy of a process is of what was served last: the process is
 // the owner of the slot, or it is gone and this node is to take over. As long as the copy
-// is here, nobody whom this node knows has opened the slot (ADR 12). In the second case it
+// is here, nobody whom this node knows has opened the slot (replica/DESIGN.md). In the second case it
 // is all that is left: what it lacks is absent, now and when the slot is opened.
 func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 	p := c.n.pub.Load()

@@ -335,7 +335,7 @@ func (b *Barrier) yieldCopies(slot uint16, asker Peer, wanted bool) {
 }
 
 // settleCopies decides what becomes of the copies of a slot that is being opened. Nobody but
-// their process can have served it since they were accepted; ADR 12 says why. If that process
+// their process can have served it since they were accepted; replica/DESIGN.md says why. If that process
 // is gone, they take its place. If it lives, they stay only as a part of the branch that it
 // has declared them in sync with, which settleCopies then names.
 func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {

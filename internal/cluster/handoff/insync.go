@@ -5,7 +5,7 @@ import "slices"
 // Copies at the next owner. When a node gives a slot up for a process
 // that has copies of it, it says whether they are kept up to date, and which keys
 // have changes that may not have arrived: the rest is the latest, and may become
-// content beside the window. ADR 12 has the proof.
+// content beside the window. replica/DESIGN.md has the proof.
 
 // SlotKey is a key of a slot.
 type SlotKey struct {

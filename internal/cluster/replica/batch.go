@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -18,8 +19,6 @@ const (
 	// burstKeys takes the place of copyKeys while the queue is long. A busy receiver reads its connections
 	// in turn, and one stream has to carry as much as all of the owner's clients write.
 	burstKeys = 8192
-	// backgroundEvery is after how many ms a Batch has more than changes, even while those are behind.
-	backgroundEvery = 100
 	// slotlessRecords is how many records without a slot a Batch may have.
 	slotlessRecords = 3
 	// opened is how many slots are begun at once.
@@ -97,7 +96,7 @@ func (t *target) addBackground(w *writer) time.Duration {
 	wait := t.open(w)
 
 	// It yields to a backlog of changes, but must not starve.
-	if w.backlog && w.b.Sent < t.backgroundAt+backgroundEvery {
+	if w.backlog && w.b.Sent < t.backgroundAt+timing.Tick.Milliseconds() {
 		return 0
 	}
 	t.backgroundAt = w.b.Sent
@@ -143,12 +142,7 @@ func (t *target) heartbeat(now int64) {
 	t.prunePaged()
 	t.queue.shrink()
 	date := t.sentUntil(now)
-	var held handoff.Set
-	t.used.Each(func(slot uint16) {
-		if state := t.slots[slot]; state >= copyFills || state == copyInSync {
-			held.Add(slot)
-		}
-	})
+	held := t.slots[copyFills].Or(t.slots.between(copyInSync, copyRefused))
 	t.mu.Unlock()
 
 	t.window.shrink()
@@ -316,15 +310,15 @@ func (t *target) addSlotChange(w *writer, c change) {
 	w.n++
 	w.mostKeys = copyKeys // the receiver may have to walk the slot, so there are no bursts of these
 
-	state := t.slots[c.slot]
+	state := t.slots.of(c.slot)
 	switch {
 	case c.kind == recordEnd:
-		if state == copyNone || state == copyWaits {
+		if state < copyOpening && state != copyInSync {
 			w.b.add(recordEnd, c.slot, endCopies)
 		}
 	case c.kind == recordPassed:
-		if t.passing.Has(c.slot) {
-			t.passing.Remove(c.slot)
+		if state == copyPassing {
+			t.set(c.slot, copyNone)
 			w.b.add(recordPassed, c.slot, 0)
 		}
 	case !t.feeds(c.slot): // it begins anew
@@ -358,15 +352,15 @@ func (t *target) open(w *writer) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	if len(t.again) > 0 && now >= t.at {
-		t.begin = append(t.begin, t.again...)
-		t.again = nil
+	if t.slots.any(copyRefused) && now >= t.retryAt {
+		t.setAll(t.slots.between(copyRefused, copyWaits), copyWaits)
 	}
 
-	for len(t.begin) > 0 && w.b.Len() < mostRecords && w.b.size() < mostBytes {
-		slot := t.begin[0]
-		t.begin = t.begin[1:]
-		if t.slots[slot] != copyWaits {
+	// The search goes round, so that slots which begin again and again keep no other waiting.
+	for t.slots.any(copyWaits) && w.b.Len() < mostRecords && w.b.size() < mostBytes {
+		slot := t.nextOpened
+		t.nextOpened = (slot + 1) % handoff.MaxSlots
+		if !t.slots[copyWaits].Has(slot) || t.slots[copyOpening].Has(slot) {
 			continue
 		}
 
@@ -384,11 +378,8 @@ func (t *target) open(w *writer) time.Duration {
 		}
 	}
 
-	if len(t.begin) == 0 {
-		t.begin = nil
-	}
-	if len(t.again) > 0 {
-		return time.Duration(max(t.at-now, 1)) * time.Millisecond
+	if t.slots.any(copyRefused) {
+		return time.Duration(max(t.retryAt-now, 1)) * time.Millisecond
 	}
 
 	return nothingDue
@@ -396,7 +387,7 @@ func (t *target) open(w *writer) time.Duration {
 
 // openSlot adds a claim or a reset, and reports whether it could.
 func (t *target) openSlot(w *writer, slot uint16, rank int64, interim bool) bool {
-	// Only who serves a slot may begin its copies: ADR 12.
+	// Only who serves a slot may begin its copies: DESIGN.md.
 	serving := t.s.eng.Serving(slot) || t.s.final.Load()
 	if serving && t.claim(w, slot, rank) {
 		return true

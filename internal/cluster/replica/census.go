@@ -146,7 +146,7 @@ func (t *target) addCensus(w *writer) {
 	c.own = KeyCount{}
 
 	t.mu.Lock()
-	used := t.used
+	used := t.slots[copyInSync].Set
 	t.mu.Unlock()
 
 	p := t.s.plan.Load()

@@ -74,11 +74,7 @@ func (t *target) allowHeat() {
 	}
 
 	t.mu.Lock()
-	t.used.Each(func(slot uint16) {
-		if t.slots[slot] >= copyFills {
-			h.walk.todo.add(slot)
-		}
-	})
+	h.walk.todo = t.slots[copyFills]
 	t.mu.Unlock()
 
 	h.since = h.began

@@ -33,12 +33,7 @@ func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.S
 func (t *target) finalSync(slots *handoff.Set) (exact handoff.Set, lagging []handoff.SlotKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	slots.Each(func(slot uint16) {
-		if t.slots[slot] >= copyFills {
-			exact.Add(slot)
-		}
-	})
-	exact = exact.Without(t.overflow.pendingSlots())
+	exact = t.slots[copyFills].And(*slots).Without(t.overflow.pendingSlots())
 	bytes := 0
 	for c := range t.queue.from(t.queue.acked) {
 		switch {
@@ -50,6 +45,6 @@ func (t *target) finalSync(slots *handoff.Set) (exact handoff.Set, lagging []han
 			bytes += len(c.key)
 		}
 	}
-	exact.Each(func(slot uint16) { t.set(slot, copyInSync) })
+	t.setAll(exact, copyInSync)
 	return exact, lagging
 }

@@ -134,11 +134,7 @@ func (t *target) abandon() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	for slot, state := range t.slots {
-		if state != copyNone {
-			t.set(uint16(slot), copyNone)
-		}
-	}
+	t.setAll(t.slots[copyPassing].Set, copyNone)
 	t.noteMissed()
 	t.forgetOverflow()
 }
@@ -169,12 +165,8 @@ func (t *target) noteTakeover(slot uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	if t.slots[slot] >= copyFills {
-		for s, state := range t.slots {
-			if state >= copyFills {
-				t.resyncLocked(uint16(s))
-			}
-		}
+	if t.slots[copyFills].Has(slot) {
+		t.slots[copyFills].Each(t.resyncLocked)
 	}
 	t.noteMissed()
 }

@@ -92,8 +92,10 @@ func (t *target) leaveOut(c *change) {
 // owe notes that the receiver lacks some keys of a slot. mu is held.
 func (t *target) owe(slot uint16) {
 	t.overflow.slots.Add(slot)
-	if t.slots[slot] >= copyFills {
-		t.set(slot, copyFills)
+	if t.slots[copyFull].Has(slot) {
+		t.set(slot, copyMends)
+	}
+	if t.slots[copyFills].Has(slot) {
 		t.owed.add(slot)
 	}
 }
@@ -143,7 +145,7 @@ func (t *target) addOutdated(w *writer) {
 	for walk := int64(0); walk < outdatedWalk && w.b.size() < w.mostBytes/2; {
 		t.mu.Lock()
 		slot, keys := t.takeOutdated()
-		fed := keys != nil && t.slots[slot] >= copyFills
+		fed := keys != nil && t.slots[copyFills].Has(slot)
 		if fed {
 			t.owe(slot) // again, since values that were sent meanwhile will go too
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -18,8 +19,6 @@ import (
 // of it at each change.
 
 const (
-	// lackPause is that "soon" and that "while", in ms.
-	lackPause = 10_000
 	// changePart is how long a part may be that follows a change. Short ones would never catch up with
 	// a collection that is written all the time, and its copy would stay absent.
 	changePart = 4 << 20
@@ -38,7 +37,7 @@ type pagedCopy struct {
 	listed     bool        // in pagedCopies.unfinished
 	lackedAt   int64       // ms: when the receiver last lacked it
 	inBatch    bool        // in pagedCopies.sent
-	resting    bool        // it is left out until lackPause after that
+	resting    bool        // it is left out for a timing.Spell after that
 }
 
 // pagedCopies belongs to the goroutine that sends.
@@ -151,7 +150,7 @@ func (p *pagedCopies) lacked(parts []handoff.Range, now int64, gaveUp func(why, 
 			continue
 		}
 		c.inBatch = false
-		c.resting = c.lackedAt != 0 && now-c.lackedAt < lackPause
+		c.resting = c.lackedAt != 0 && now-c.lackedAt < timing.Spell.Milliseconds()
 		c.have, c.lackedAt = engine.Cursor{}, now
 		p.setUnfinished(c, !c.resting)
 		if c.resting {
@@ -168,7 +167,7 @@ func (w *writer) part(tx *engine.Txn, name []byte, reason why, heat engine.Heat)
 		c.why = reason
 	}
 	c.heat = heat
-	if c.resting && tx.Now()-c.lackedAt < lackPause {
+	if c.resting && tx.Now()-c.lackedAt < timing.Spell.Milliseconds() {
 		return nil
 	}
 	most := engine.PartBytes

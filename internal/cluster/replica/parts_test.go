@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -140,7 +141,7 @@ func TestAnEvictedCopyIsSentAnewButNotAtEveryChange(t *testing.T) {
 			t.Errorf("%d bytes were sent to a receiver that keeps none", n)
 		}
 		s.setFault(nil)
-		<-time.After(lackPause * time.Millisecond)
+		<-time.After(timing.Spell)
 		s.writePages(1, 'd')
 		s.samePages()
 	})

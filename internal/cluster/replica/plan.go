@@ -80,14 +80,6 @@ type wants struct {
 	handingOver bool        // it is about to take some of them over
 }
 
-// standing is how good the copies of a slot at a receiver are.
-type standing struct {
-	complete bool
-	sound    bool // complete but for recent changes
-	second   bool
-	ranked   bool // the receiver has heard which of its copies are the second ones
-}
-
 // planner makes the next plan.
 type planner struct {
 	Placement
@@ -95,9 +87,8 @@ type planner struct {
 	old, next  *plan
 	numbers    map[handoff.Peer]uint16 // of the members in next
 	renumbered []uint16                // the same by their numbers in old, which is quicker for each slot
-	wants      map[*target]*wants
-	passed     handoff.Set // slots that have gone to another member
-	interim    bool        // some slot has an interim holder
+	passed     handoff.Set             // slots that have gone to another member
+	interim    bool                    // some slot has an interim holder
 	room       [topology.MaxReplicas]int
 }
 
@@ -115,7 +106,7 @@ func (s *Streams) Plan(placement Placement) (again bool) {
 	for slot := range uint16(handoff.MaxSlots) {
 		p.place(slot)
 	}
-	if len(p.wants) > 0 && s.feeds.Load() == nil && !s.beginFeeds() {
+	if len(p.next.receivers) > 0 && s.feeds.Load() == nil && !s.beginFeeds() {
 		return false
 	}
 
@@ -127,7 +118,7 @@ func (s *Streams) Plan(placement Placement) (again bool) {
 	for peer, t := range s.targets {
 		again = p.instruct(peer, t) || again
 	}
-	if len(p.wants) == 0 {
+	if len(p.next.receivers) == 0 {
 		s.endFeeds()
 	}
 	s.moved.Notify()
@@ -142,7 +133,6 @@ func (s *Streams) newPlanner(placement Placement) *planner {
 	*s.draft = plan{want: placement.Want, targets: make([]*target, len(placement.Members)+1)}
 
 	p := &planner{Placement: placement, s: s, old: s.plan.Load(), next: s.draft}
-	p.wants = map[*target]*wants{}
 	p.numbers = map[handoff.Peer]uint16{}
 	for i, m := range placement.Members {
 		p.numbers[m.Peer] = uint16(i + 1)
@@ -168,8 +158,8 @@ func (p *planner) publish() {
 
 // instruct tells a receiver its slots, and reports whether it stays only to hear of their end.
 func (p *planner) instruct(peer handoff.Peer, t *target) (ending bool) {
-	if w := p.wants[t]; w != nil {
-		t.want(w, &p.passed)
+	if p.next.targets[p.numbers[peer]] == t {
+		t.want(&t.planned, &p.passed)
 		return false
 	}
 
@@ -210,7 +200,6 @@ func (p *planner) assign(slot uint16, place int, number uint16, second bool) *wa
 		p.next.targets[number] = t
 		p.next.receivers = append(p.next.receivers, t)
 		t.planned = wants{}
-		p.wants[t] = &t.planned
 	}
 	p.next.slots[slot][place] = number
 	p.next.some.Add(slot)
@@ -240,7 +229,7 @@ func (p *planner) keepHolders(slot uint16, owner int) {
 		number := p.renumbered[p.old.slots[slot][place]]
 		takesOver := int(number) == owner+1
 		if takesOver || (number != 0 && t.steady.Load()) {
-			w := p.assign(slot, place, number, t.standingOf(slot).second)
+			w := p.assign(slot, place, number, t.seconds.Has(slot)) // only planners write that set
 			w.handingOver = w.handingOver || takesOver
 		}
 	}
@@ -258,10 +247,10 @@ func (p *planner) placeOwn(slot uint16) {
 		return
 	}
 
-	has := first.standingOf(slot)
+	complete, knowsFirst := first.readiness(slot)
 	origins := p.s.o.Origins
-	complete := has.complete && (origins == nil || !origins.Importing(slot))
-	if complete && has.ranked && !has.second {
+	complete = complete && (origins == nil || !origins.Importing(slot))
+	if complete && knowsFirst {
 		return
 	}
 
@@ -273,14 +262,14 @@ func (p *planner) placeOwn(slot uint16) {
 	p.interim = true
 	p.assign(slot, interimPlace, number, false)
 	if !complete {
-		p.wants[first].seconds.Add(slot)
+		first.planned.seconds.Add(slot)
 	}
 }
 
 // bestCopies returns who has copies or a reserve of a slot that are worth keeping; zero: nobody.
 func (p *planner) bestCopies(slot uint16) handoff.Peer {
 	for _, place := range [...]int{interimPlace, 0, 1} {
-		if t := p.old.holder(slot, place); t != nil && p.renumbered[p.old.slots[slot][place]] != 0 && t.standingOf(slot).sound {
+		if t := p.old.holder(slot, place); t != nil && p.renumbered[p.old.slots[slot][place]] != 0 && t.state(slot) >= copyMends {
 			return t.peer
 		}
 	}
@@ -300,11 +289,15 @@ func (p *planner) bestCopies(slot uint16) handoff.Peer {
 	return handoff.Peer{}
 }
 
-func (t *target) standingOf(slot uint16) standing {
+// readiness tells whether the copies of a slot need nothing but the queue, and whether the receiver has heard
+// that they are the first ones.
+func (t *target) readiness(slot uint16) (complete, knowsFirst bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return standing{complete: t.complete(slot), sound: t.sound.Has(slot), second: t.seconds.Has(slot), ranked: t.queue.acked >= t.rankedAt}
+	complete = t.slots[copyFull].Has(slot) && !t.partial.Has(slot) && !t.unsettled.Has(slot)
+
+	return complete, !t.seconds.Has(slot) && t.queue.acked >= t.rankedAt
 }
 
 // want says which slots the receiver is to have. Of the others, those in passed have gone to another owner.
@@ -317,8 +310,8 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 	defer t.mu.Unlock()
 
 	doubtful := t.overflow.pendingSlots().Or(t.unsettled)
-	t.used.Or(w.slots).Each(func(slot uint16) {
-		state := t.slots[slot]
+	t.slots[copyInSync].Or(w.slots).Each(func(slot uint16) {
+		state := t.slots.of(slot)
 		wanted := w.slots.Has(slot)
 		has := state > copyInSync
 
@@ -326,11 +319,8 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 		case state == copyInSync && !t.s.eng.Serving(slot): // it was handed over while the plan was made
 		case wanted && !has:
 			t.set(slot, copyWaits)
-			t.passing.Remove(slot)
-			t.begin = append(t.begin, slot)
 		case !wanted && state >= copyFills && steady && passed.Has(slot) && !doubtful.Has(slot):
-			t.set(slot, copyNone)
-			t.passing.Add(slot)
+			t.set(slot, copyPassing)
 			t.queue.add(&change{kind: recordPassed, slot: slot, at: now})
 		case !wanted && has:
 			t.set(slot, copyNone)

@@ -24,9 +24,9 @@ type progress struct {
 }
 
 // noteProgress follows the new state of a slot. mu is held.
-func (t *target) noteProgress(slot uint16) {
+func (t *target) noteProgress(slot uint16, to slotCopy) {
 	p := &t.progress
-	if t.slots[slot].incomplete() {
+	if to >= copyRefused && to < copyFull {
 		p.slots.Add(slot)
 		if p.began == 0 {
 			p.began = t.s.eng.Now()
@@ -34,8 +34,8 @@ func (t *target) noteProgress(slot uint16) {
 		return
 	}
 
-	if p.began != 0 && t.counts[copyWaits]+t.counts[copyOpening]+t.counts[copyFills] == 0 {
-		if !p.anew && t.slots[slot] == copyFull {
+	if p.began != 0 && t.slots[copyRefused].n == t.slots[copyFull].n {
+		if !p.anew && to == copyFull {
 			t.s.partialSyncs.Add(1)
 		}
 		*p = progress{}
@@ -54,12 +54,7 @@ func (t *target) noteReset() {
 func (t *target) measureRefill() {
 	t.mu.Lock()
 	p := t.progress
-	var open handoff.Set
-	for slot := range p.slots.All() {
-		if t.slots[slot].incomplete() {
-			open.Add(slot)
-		}
-	}
+	open := t.slots.between(copyRefused, copyFull)
 	t.mu.Unlock()
 
 	if p.began == 0 {

@@ -228,14 +228,12 @@ type ReceiverFigures struct {
 	Stored  uint64 // values
 	Refused uint64 // slots
 	Gaps    uint64 // batches that did not follow
-	Streams int    // processes that copies came from
 	Slots   int    // with copies, now
 }
 
 // Figures returns what the receiver has done.
 func (v *Receiver) Figures() ReceiverFigures {
 	f := ReceiverFigures{Stored: v.stored.Load(), Refused: v.refused.Load(), Gaps: v.gaps.Load()}
-	f.Streams = len(*v.streams.Load())
 	c := v.run.Copies()
 	for slot := range c.Tagged {
 		if _, ok := c.Of(slot); ok {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -26,7 +27,7 @@ const (
 type refill struct {
 	used, all slotWalk
 	wanted    wantedKeys // of the latest offers
-	offered   []uint16   // slots of which these were the last
+	offered   slotCount  // slots of which these were the last
 	done      []uint16   // slots that are complete once the present Batch is acknowledged
 
 	keysLeft, bytesLeft float64 // what may be sent now
@@ -34,7 +35,7 @@ type refill struct {
 }
 
 func (f *refill) underWay() bool {
-	return f.used.underWay() || f.all.underWay() || f.wanted.any() || len(f.offered) > 0
+	return f.used.underWay() || f.all.underWay() || f.wanted.any() || f.offered.n > 0
 }
 
 // beginRefills adds the slots that are owed to the walks.
@@ -116,8 +117,8 @@ func (t *target) fillUp(w *writer) time.Duration {
 		case len(w.b.list) > 0: // an answer can speak of one list only
 			return 0
 		default:
-			f.done = append(f.done, f.offered...)
-			f.offered = f.offered[:0]
+			f.done = slices.AppendSeq(f.done, f.offered.All())
+			f.offered = slotCount{}
 			w.needsAnswer = true
 			t.offer(w)
 			return 0
@@ -146,7 +147,7 @@ func (s *Streams) shareOf(budget int) int { return max(budget/int(max(s.filling.
 func (t *target) sendWanted(w *writer, wanted *wantedKeys, reason why) {
 	k := wanted.next()
 	t.mu.Lock()
-	fed := t.slots[k.Slot] >= copyFills
+	fed := t.slots[copyFills].Has(k.Slot)
 	if fed && reason == whyFilled {
 		t.filled++
 	}
@@ -167,8 +168,10 @@ func (t *target) sendWanted(w *writer, wanted *wantedKeys, reason why) {
 func (t *target) offer(w *writer) {
 	f := &t.refill
 	walk := &f.all
+	finished := &f.offered
 	if f.used.underWay() {
 		walk = &f.used
+		finished = &f.all.todo
 	}
 
 	// A key may be read between the two walks, so the second cannot leave out those that are in use.
@@ -187,7 +190,9 @@ func (t *target) offer(w *writer) {
 	for walk.underWay() && looked < offerLooks && w.listed < offerKeys && len(w.b.list) < copyBytes {
 		looked += walk.step(t.s.eng, visit)
 		if !walk.large {
-			f.finish(walk)
+			for _, m := range walk.group {
+				finished.add(m.Slot)
+			}
 		}
 	}
 	f.keysLeft -= float64(looked) / looksPerValue
@@ -198,17 +203,6 @@ func (t *target) offer(w *writer) {
 	t.addOffers(w)
 }
 
-// finish moves the slots on that a walk has just finished.
-func (f *refill) finish(walk *slotWalk) {
-	for _, m := range walk.group {
-		if walk == &f.used {
-			f.all.todo.add(m.Slot)
-		} else {
-			f.offered = append(f.offered, m.Slot)
-		}
-	}
-}
-
 // filledUp notes that the receiver has all of some slots, unless they are owed again. mu is held.
 func (t *target) filledUp() {
 	f := &t.refill
@@ -216,13 +210,9 @@ func (t *target) filledUp() {
 		return
 	}
 
-	again := t.overflow.pendingSlots().Or(t.owed.Set)
-	for _, slot := range f.offered {
-		again.Add(slot)
-	}
-
+	again := t.overflow.pendingSlots().Or(t.owed.Set).Or(f.offered.Set)
 	for _, slot := range f.done {
-		if t.slots[slot] == copyFills && !again.Has(slot) && !f.used.has(slot) && !f.all.has(slot) {
+		if t.slots.of(slot).refills() && !again.Has(slot) && !f.used.has(slot) && !f.all.has(slot) {
 			t.set(slot, copyFull)
 			t.heat.due = t.heat.due || !t.lists() // otherwise the heat has come with the values
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -14,8 +15,6 @@ import (
 // then begin with a claim in place of a reset, and count as complete once they are settled.
 
 const (
-	// settleEvery is how often the claimed slots are searched for those whose import is over.
-	settleEvery = 100 * time.Millisecond
 	// maxFingerprints bounds the keys of a claim and of a settlement. A slot with more is copied from nothing.
 	// A receiver that is not steady takes only fewFingerprints.
 	maxFingerprints  = 1 << 20
@@ -103,7 +102,7 @@ func (t *target) settleClaims(w *writer) time.Duration {
 	}
 	now := t.s.eng.Now()
 	if now < t.claims.next {
-		return settleEvery
+		return timing.Tick
 	}
 
 	w.allow(copyKeys)
@@ -114,17 +113,17 @@ func (t *target) settleClaims(w *writer) time.Duration {
 		}
 	})
 	if w.room() {
-		t.claims.next = now + settleEvery.Milliseconds()
+		t.claims.next = now + timing.Tick.Milliseconds()
 	}
 
-	return settleEvery
+	return timing.Tick
 }
 
 // settle names the keys of a claimed slot once they have all arrived, and reports whether the claim is over.
 func (t *target) settle(w *writer, slot uint16) (over bool) {
 	origins := t.s.o.Origins
 	switch state := t.state(slot); {
-	case state == copyNone:
+	case state <= copyPassing:
 		origins.ForgetOrigin(slot, t.peer)
 		return true
 	case state < copyOpening:

@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"encoding/binary"
-
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
 // Seal follows a Flush that has succeeded. It tells the receivers that their copies of some slots lack no change,
@@ -24,22 +22,13 @@ func (t *target) queueSeals(births map[uint16]int64) {
 	now := t.s.eng.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	complete := t.upToDate()
+	// Of these, no copy is older than its entry once the queue is empty.
+	complete := t.slots[copyFills].Without(t.partial).Without(t.unsettled).Without(t.overflow.pendingSlots())
 	for slot, born := range births {
 		if complete.Has(slot) {
 			t.queue.add(&change{kind: recordSeal, slot: slot, key: binary.BigEndian.AppendUint64(nil, uint64(born)), at: now})
 		}
 	}
-}
-
-// upToDate returns the slots of which no copy is older than its entry, once the queue is empty. mu is held.
-func (t *target) upToDate() (slots handoff.Set) {
-	for s, state := range t.slots {
-		if state >= copyFills && !t.partial.Has(uint16(s)) {
-			slots.Add(uint16(s))
-		}
-	}
-	return slots.Without(t.unsettled).Without(t.overflow.pendingSlots())
 }
 
 // seal adds a seal that was queued. Clocks differ, so the birth travels as an age, and rather too high.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -20,20 +21,14 @@ import (
 const (
 	// gatherFor is how long changes gather before they are sent.
 	gatherFor = time.Millisecond
-	// sendWait is how long a receiver should take for a Batch at most, and answerWait when that is sent again.
-	sendWait   = time.Second
-	answerWait = 5 * time.Second
-	// heartbeatEvery is how often an idle stream asks whether all is well.
-	heartbeatEvery = time.Second
 	// beatsPerSecond is the node's budget of heartbeats. With more receivers, each gets one only every few
 	// seconds, up to maxBeatPause: after ten, a receiver takes its stream for abandoned.
 	beatsPerSecond = 8
 	maxBeatPause   = 5
 	// nothingDue is the wait of a stream that has nothing to send before its heartbeat.
-	nothingDue = maxBeatPause * heartbeatEvery
-	// resendMin and maxResend are the pauses before a Batch is sent again.
+	nothingDue = maxBeatPause * timing.Beat
+	// resendMin is the first pause before a Batch is sent again.
 	resendMin = 20 * time.Millisecond
-	maxResend = time.Second
 	// refusedWait is when a slot is offered again that the receiver refused.
 	refusedWait = 250 * time.Millisecond
 )

@@ -7,24 +7,11 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
-
-// slotCopy is what a receiver has of a slot.
-type slotCopy uint8
-
-const (
-	copyNone    slotCopy = iota // it is not to have copies
-	copyInSync                  // it has taken the slot over, or is about to; see FinalSync
-	copyWaits                   // copies are to be begun; changes do not matter yet
-	copyOpening                 // the receiver is being asked; from here on changes are sent
-	copyFills                   // what it lacks is being sent
-	copyFull                    // everything is there
-)
-
-func (c slotCopy) incomplete() bool { return c >= copyWaits && c < copyFull }
 
 // target is the queue of one receiver.
 type target struct {
@@ -64,29 +51,33 @@ type target struct {
 	types, seals   bool  // see Ack
 	way            int64 // ms: the least that a Batch took of late to be answered, rounded up
 
-	mu        sync.Mutex // writers take it under the lock of their shard
-	queue     changeQueue
-	overflow  overflow
-	ending    bool     // copies have ended since noteMissed
-	begin     []uint16 // slots that wait, in the order in which they are begun
-	again     []uint16 // slots that were refused
-	at        int64    // ms: when again becomes begin
-	rankedAt  uint64   // the position after the latest recordRank
-	awaitedAt uint64   // see hurry
+	mu         sync.Mutex // writers take it under the lock of their shard
+	queue      changeQueue
+	overflow   overflow
+	ending     bool   // copies have ended since noteMissed
+	retryAt    int64  // ms: when the slots that were refused wait again
+	nextOpened uint16 // see open
+	rankedAt   uint64 // the position after the latest recordRank
+	awaitedAt  uint64 // see hurry
 
-	slots     [handoff.MaxSlots]slotCopy
-	counts    [copyFull + 1]int // of slots in each state but copyNone
-	used      handoff.Set       // in any state but copyNone; of many receivers each has few
-	full      handoff.Set       // in the state copyFull
-	sound     handoff.Set       // see standing
-	seconds   handoff.Set       // see wants
-	interim   handoff.Set       // likewise
-	passing   handoff.Set       // that have another owner, and whose last changes are still in the queue
-	unsettled handoff.Set       // that are claimed
-	partial   handoff.Set       // of which a collection is still being sent, or whose reserve may have deleted keys
-	behind    handoff.Set       // whose copies have missed changes, until the receiver has dropped them
-	owed      slotCount         // whose refill has yet to begin
-	progress  progress
+	// slots has the state of each slot: state.go. The sets below say what does not follow from that.
+	slots slotCopies
+	// seconds are the slots whose first copies are elsewhere. The receiver is told, since first copies take over.
+	seconds handoff.Set
+	// interim are those that it has only until a new holder is complete. They never begin from nothing, and count in no figure.
+	interim handoff.Set
+	// unsettled are claimed, so the receiver may have keys that the owner lacks. They are neither sealed nor passed on.
+	// Like partial, it is what the goroutine that sends knew at the last acknowledgement.
+	unsettled handoff.Set
+	// partial do not count for WAIT: a collection is still being sent, or the reserve may have deleted keys.
+	partial handoff.Set
+	// behind have missed changes, and their old values stay until the reset arrives. CaughtUp waits for that.
+	// They are in copyWaits or copyOpening.
+	behind handoff.Set
+	// owed wait for the goroutine that sends to begin their refill. One that is under way may have passed their keys.
+	owed slotCount
+
+	progress progress
 
 	resendAt map[dbkey.DB]int64 // ms: when the keys of flushed databases are sent again
 
@@ -96,59 +87,15 @@ type target struct {
 	filled   uint64
 }
 
-// set changes the state of a slot. mu is held.
-func (t *target) set(slot uint16, to slotCopy) {
-	t.noteState(slot, t.slots[slot], to)
-	t.counts[t.slots[slot]]--
-	t.counts[to]++
-	t.slots[slot] = to
-	t.noteProgress(slot)
-
-	if to == copyNone {
-		t.used.Remove(slot)
-	} else {
-		t.used.Add(slot)
-	}
-	if to != copyWaits && to != copyOpening {
-		t.behind.Remove(slot)
-	}
-	if to != copyFills {
-		t.overflow.slots.Remove(slot)
-	}
-
-	t.full.Remove(slot)
-	if to == copyFull {
-		t.full.Add(slot)
-		t.sound.Add(slot)
-	} else if to < copyFills {
-		t.sound.Remove(slot)
-	}
-}
-
-func (t *target) state(slot uint16) slotCopy {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	return t.slots[slot]
-}
-
-// feeds tells whether the queued changes of a slot are sent. mu is held.
-func (t *target) feeds(slot uint16) bool { return t.slots[slot] >= copyFills || t.passing.Has(slot) }
-
-// complete tells whether the copies of a slot need nothing but the queue. mu is held.
-func (t *target) complete(slot uint16) bool {
-	return t.slots[slot] == copyFull && !t.partial.Has(slot) && !t.unsettled.Has(slot)
-}
-
 // push queues a change of a slot that the receiver has.
 func (t *target) push(c *change) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	if t.slots[c.slot] < copyFills {
+	if !t.slots[copyFills].Has(c.slot) {
 		t.s.missed.add(t.peer.Process(), *c)
 	}
-	if t.slots[c.slot] < copyOpening {
+	if !t.slots[copyOpening].Has(c.slot) {
 		return
 	}
 	if dbkey.IsWhole(c.key) {
@@ -166,21 +113,17 @@ func (t *target) push(c *change) {
 
 // postpone has a slot begun later, since its copies cannot be kept now. mu is held.
 func (t *target) postpone(slot uint16, now int64) {
-	if t.slots[slot] < copyOpening {
-		return
+	if t.slots[copyOpening].Has(slot) {
+		t.set(slot, copyRefused)
+		t.retryAt = now + refusedWait.Milliseconds()
 	}
-
-	t.set(slot, copyWaits)
-	t.behind.Remove(slot)
-	t.again = append(t.again, slot)
-	t.at = now + refusedWait.Milliseconds()
 }
 
 // resync makes the copies of a slot begin anew.
 func (t *target) resync(slot uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.slots[slot] >= copyOpening {
+	if t.slots[copyOpening].Has(slot) {
 		t.resyncLocked(slot)
 	}
 	t.s.missed.forget(t.holding(slot))
@@ -190,7 +133,6 @@ func (t *target) resync(slot uint16) {
 func (t *target) resyncLocked(slot uint16) {
 	t.set(slot, copyWaits)
 	t.behind.Add(slot)
-	t.begin = append(t.begin, slot)
 	t.s.resyncs.Add(1)
 }
 
@@ -209,7 +151,7 @@ func (t *target) reached(goal uint64) *handoff.Set {
 	if t.queue.acked < goal || t.overflow.pending() {
 		return nil
 	}
-	return new(t.full.Without(t.partial))
+	return new(t.slots[copyFull].Without(t.partial))
 }
 
 func (t *target) figures() TargetFigures {
@@ -220,16 +162,8 @@ func (t *target) figures() TargetFigures {
 	q := &t.queue
 	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Sent: t.sent.Load(), Filled: t.filled, Keys: t.keys, Refill: t.progress.Refill}
 	f.LagKeys = q.end() - q.acked + t.overflow.changes
-	t.used.Each(func(slot uint16) {
-		if t.slots[slot] < copyWaits || t.interim.Has(slot) {
-			return
-		}
-
-		f.Slots++
-		if t.complete(slot) {
-			f.Full++
-		}
-	})
+	f.Slots = t.slots[copyRefused].Without(t.interim).Len()
+	f.Full = t.slots[copyFull].Without(t.interim).Without(t.partial).Without(t.unsettled).Len()
 
 	// A change that was posted is not late before anybody has asked for it.
 	oldest := q.taken
@@ -248,7 +182,7 @@ func (t *target) figures() TargetFigures {
 
 // run sends what waits, until the receiver is not one any more.
 func (t *target) run() {
-	idle := time.NewTimer(heartbeatEvery)
+	idle := time.NewTimer(timing.Beat)
 	defer idle.Stop()
 	defer t.setFilling(false)
 	t.sending.Lock() // and stays locked at the end
@@ -290,14 +224,14 @@ func (t *target) run() {
 
 // nextBeat returns when the next heartbeat is due, in ms.
 func (t *target) nextBeat() int64 {
-	wait := heartbeatEvery
+	wait := timing.Beat
 	if t.s.o.OnTheHalfSecond {
 		const early = 10 * time.Millisecond // a beat that came so much too soon was on time
-		wait = (await.ToAlignedTick(heartbeatEvery)+heartbeatEvery/2-early)%heartbeatEvery + early
+		wait = (await.ToAlignedTick(timing.Beat)+timing.Beat/2-early)%timing.Beat + early
 	}
 
 	beats := min((t.s.receivers()+beatsPerSecond-1)/beatsPerSecond, maxBeatPause)
-	wait += time.Duration(beats-1) * heartbeatEvery
+	wait += time.Duration(beats-1) * timing.Beat
 
 	return t.s.eng.Now() + wait.Milliseconds()
 }
@@ -305,7 +239,7 @@ func (t *target) nextBeat() int64 {
 // kickIfDue wakes the goroutine that sends if changes or slots wait for it.
 func (t *target) kickIfDue() {
 	t.mu.Lock()
-	due := t.queue.waiting() > 0 || len(t.begin) > 0
+	due := t.queue.waiting() > 0 || t.slots.any(copyWaits)
 	t.mu.Unlock()
 	if due {
 		t.kick.Notify()
@@ -354,7 +288,7 @@ func (t *target) answered(b *Batch, answer Ack) {
 	if answer.Differs {
 		t.compare(answer.Held)
 	}
-	if t.counts[copyOpening] > 0 {
+	if t.slots.any(copyOpening) {
 		b.each(t.noteOpened)
 	}
 
@@ -364,15 +298,15 @@ func (t *target) answered(b *Batch, answer Ack) {
 
 // noteOpened begins the refill of a slot if a record has opened it. mu is held.
 func (t *target) noteOpened(r record) {
-	if (r.kind != recordReset && r.kind != recordClaim) || t.slots[r.slot] != copyOpening {
+	if (r.kind != recordReset && r.kind != recordClaim) || t.slots.of(r.slot) != copyOpening {
 		return
 	}
 
-	t.set(r.slot, copyFills)
 	t.owed.add(r.slot)
 	if r.kind == recordClaim {
-		t.sound.Add(r.slot)
+		t.set(r.slot, copyMends)
 	} else {
+		t.set(r.slot, copyFills)
 		t.noteReset()
 	}
 }
@@ -412,15 +346,11 @@ func (t *target) acknowledge() {
 // held.
 func (t *target) compare(held []handoff.Range) {
 	has := handoff.SetOf(held)
-	for s := range t.slots {
-		switch is := has.Has(uint16(s)); {
-		case !is && t.slots[s] >= copyFills:
-			t.resyncLocked(uint16(s))
-		case !is && t.slots[s] == copyInSync:
-			t.set(uint16(s), copyNone)
-		case is && t.slots[s] == copyNone && !t.passing.Has(uint16(s)):
-			t.queue.add(&change{kind: recordEnd, slot: uint16(s), at: t.s.eng.Now()})
-		}
+	t.slots[copyFills].Without(has).Each(t.resyncLocked)
+	t.setAll(t.slots.between(copyInSync, copyRefused).Without(has), copyNone)
+
+	for slot := range has.Without(t.slots[copyPassing].Set).All() {
+		t.queue.add(&change{kind: recordEnd, slot: slot, at: t.s.eng.Now()})
 	}
 }
 
@@ -434,18 +364,9 @@ func (t *target) restart() {
 	defer t.mu.Unlock()
 	t.refill = refill{}
 	t.paged = pagedCopies{}
-	t.passing = handoff.Set{}
 	t.census = census{}
-	t.begin = nil
-	t.again = nil
-	for s := range t.slots {
-		switch {
-		case t.slots[s] > copyInSync:
-			t.resyncLocked(uint16(s))
-		case t.slots[s] == copyInSync:
-			t.set(uint16(s), copyNone) // the receiver has lost that, too
-		}
-	}
+	t.slots[copyRefused].Each(t.resyncLocked)
+	t.setAll(t.slots.between(copyPassing, copyRefused), copyNone) // the receiver has lost those, too
 	t.noteMissed()
 	t.forgetOverflow()
 	t.window.acknowledge()

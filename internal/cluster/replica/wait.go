@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
 // Wait waits until everything that was written to this node before the call has arrived at enough
@@ -24,7 +25,7 @@ func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, st
 
 		// A holder has no room. Another may have, but is not worth a long wait.
 		if patience == nil {
-			patience = time.AfterFunc(sendWait, cancel)
+			patience = time.AfterFunc(timing.Answer, cancel)
 		}
 		return allReached(goals)
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
@@ -168,7 +169,7 @@ func (t *target) ask(b *Batch) {
 		default:
 			t.s.o.Logger.Debug("copies wait for a receiver", "peer", t.peer.ID.String(), "batch", next.Number, "why", err)
 			await.Sleep(t.ctx, pause)
-			pause = min(2*pause, maxResend)
+			pause = min(2*pause, timing.Beat)
 		}
 	}
 }
@@ -193,7 +194,7 @@ func (w *window) find(number uint64, asked *Batch) *Batch {
 func (t *target) call(b *Batch) (Ack, error) {
 	b.Age = max(t.s.eng.Now()-b.Sent, 0)
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(t.ctx, answerWait)
+	ctx, cancel := context.WithTimeout(t.ctx, timing.Call)
 	answer, err := t.s.o.Send(ctx, t.peer, *t.addr.Load(), b)
 	cancel()
 
@@ -202,11 +203,11 @@ func (t *target) call(b *Batch) (Ack, error) {
 		t.noteRoundTrip(took)
 	}
 
-	// A whole window has to pass within sendWait, also on a narrow way.
+	// A whole window has to pass within timing.Answer, also on a narrow way.
 	win := &t.window
-	if took > sendWait/2 {
+	if took > timing.Slow {
 		win.most /= 2
-	} else if took < sendWait/4 && win.bytes+b.size() >= win.most {
+	} else if took < timing.Slow/2 && win.bytes+b.size() >= win.most {
 		win.most *= 2
 	}
 	win.most = max(min(win.most, windowBytes/t.s.receivers()), copyBytes)

@@ -107,8 +107,8 @@ func (a *Ack) text() string {
 	return text
 }
 
-// parseMeasure reads the argument of a word that came with feature.KeptCopies or later.
-func (a *Ack) parseMeasure(word, argument string) (err error) {
+// parseWord takes a word of an answer with the one after it. It passes over arguments, and words of later releases.
+func (a *Ack) parseWord(word, argument string) (err error) {
 	number := func(text string) int64 {
 		n, fault := strconv.ParseUint(text, 10, 62)
 		err = errors.Join(err, fault)
@@ -116,6 +116,19 @@ func (a *Ack) parseMeasure(word, argument string) (err error) {
 	}
 
 	switch word {
+	case wordHeat:
+		a.Heat = true
+	case wordTypes:
+		a.Types = true
+	case wordSeals:
+		a.Seals = true
+	case wordRefused:
+		a.Refused, err = handoff.ParseRanges(argument)
+	case wordLacked:
+		a.Lacked, err = handoff.ParseRanges(argument)
+	case wordHeld:
+		a.Differs = true
+		a.Held, err = handoff.ParseRanges(argument)
 	case wordUnstored:
 		a.addUnstored(number(argument))
 	case wordWants:
@@ -145,36 +158,9 @@ func ParseAnswer(v resp.Value) (t Ack, err error) {
 	case v.Kind == resp.Error || len(words) == 0 || words[0] != "OK":
 		return t, fmt.Errorf("%w: answer %.60q to RC.COPY", errs.ErrUnavailable, v.Text())
 	}
-	for i := 1; i < len(words) && err == nil; i++ {
-		switch words[i] {
-		case wordHeat:
-			t.Heat = true
-		case wordTypes:
-			t.Types = true
-		case wordSeals:
-			t.Seals = true
-		case wordRefused:
-			i++
-			if i < len(words) {
-				t.Refused, err = handoff.ParseRanges(words[i])
-			}
-		case wordLacked:
-			i++
-			if i < len(words) {
-				t.Lacked, err = handoff.ParseRanges(words[i])
-			}
-		case wordUnstored, wordWants, wordReads, wordKeys, wordAppetite:
-			i++
-			if i < len(words) {
-				err = t.parseMeasure(words[i-1], words[i])
-			}
-		case wordHeld:
-			t.Differs = true
-			i++
-			if i < len(words) {
-				t.Held, err = handoff.ParseRanges(words[i])
-			}
-		}
+	words = append(words, "") // HELD comes last, and may have no slots
+	for i := 1; i+1 < len(words) && err == nil; i++ {
+		err = t.parseWord(words[i], words[i+1])
 	}
 	return t, err
 }
