@@ -80,7 +80,8 @@ func (t *target) sendNext(now int64) time.Duration {
 	}
 	if w.b.Len() == 0 {
 		t.skipped()
-	} else if posted := t.send(&w); !posted {
+	} else if !t.tryPost(&w) {
+		t.ask(w.b)
 		return 0 // the answer may have brought work
 	}
 
@@ -116,16 +117,6 @@ func (t *target) addBackground(w *writer) time.Duration {
 	return wait
 }
 
-// send sends the Batch of a writer. Unless it could be posted, it waits for the answer.
-func (t *target) send(w *writer) (posted bool) {
-	if t.tryPost(w) {
-		return true
-	}
-	t.ask(w.b)
-
-	return false
-}
-
 // tryPost numbers the Batch of a writer. If it returns false, that has to be asked next.
 func (t *target) tryPost(w *writer) bool {
 	t.sent.Add(uint64(w.n))
@@ -153,7 +144,9 @@ func (t *target) heartbeat(now int64) {
 	w.needsAnswer = true
 	w.b.Count = held.Len()
 	w.b.Sum = sumOf(&held)
-	t.send(&w)
+	if !t.tryPost(&w) {
+		t.ask(w.b)
+	}
 }
 
 // timeToLive is what a copy gets of a deadline. The receiver cannot know how long the quickest Batch was

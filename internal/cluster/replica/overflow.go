@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -47,10 +49,8 @@ func (o *overflow) pending() bool { return len(o.turn)+len(o.sent) > 0 }
 
 // pendingSlots returns where it may have them.
 func (o *overflow) pendingSlots() (slots handoff.Set) {
-	for _, some := range [][]uint16{o.turn, o.sent} {
-		for _, slot := range some {
-			slots.Add(slot)
-		}
+	for _, slot := range slices.Concat(o.turn, o.sent) {
+		slots.Add(slot)
 	}
 
 	return slots

@@ -166,7 +166,7 @@ func (p *planner) instruct(peer handoff.Peer, t *target) (ending bool) {
 	// An earlier release drops its copies by its own View.
 	if p.numbers[peer] != 0 && t.steady.Load() {
 		t.want(new(wants), &p.passed)
-		ending = !t.caughtUp(t.position())
+		ending = !t.caughtUp(t.hurry())
 	}
 	if !ending {
 		t.abandon()

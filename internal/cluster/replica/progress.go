@@ -42,14 +42,6 @@ func (t *target) noteProgress(slot uint16, to slotCopy) {
 	}
 }
 
-// noteReset follows the receiver's word that a slot has begun from nothing. mu is held.
-func (t *target) noteReset() {
-	if !t.progress.anew {
-		t.progress.anew = true
-		t.s.fullSyncs.Add(1)
-	}
-}
-
 // measureRefill brings the figures up to date. It looks at each of its slots, so it is not for every Batch.
 func (t *target) measureRefill() {
 	t.mu.Lock()

@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -120,13 +122,8 @@ func (v *Receiver) addInbound(from topology.NodeID) *inbound {
 	}
 
 	if len(streams) >= maxStreams {
-		oldest := from
-		for id, o := range streams {
-			if oldest == from || o.used.Load() < streams[oldest].used.Load() {
-				oldest = id
-			}
-		}
-		delete(streams, oldest)
+		byUse := func(a, b topology.NodeID) int { return cmp.Compare(streams[a].used.Load(), streams[b].used.Load()) }
+		delete(streams, slices.MinFunc(slices.Collect(maps.Keys(streams)), byUse))
 	}
 
 	streams[from] = new(inbound)

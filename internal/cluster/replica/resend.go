@@ -20,9 +20,6 @@ type resending struct {
 
 // noteFlush plans the walk for the database that a name stands for. mu is held.
 func (t *target) noteFlush(whole []byte, now int64) {
-	if t.resendAt == nil {
-		t.resendAt = map[dbkey.DB]int64{}
-	}
 	db, _ := dbkey.Split(whole)
 	t.resendAt[db] = now + handoff.FlushWithin.Milliseconds()
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
@@ -81,10 +82,7 @@ func (t *target) claim(w *writer, slot uint16, rank int64) bool {
 		t.eachFingerprint(slot, func(fingerprint uint32) { delete(removed, fingerprint) })
 	}
 
-	list := appendFingerprints(nil, o.Outdated)
-	for fingerprint := range removed {
-		list = binary.BigEndian.AppendUint32(list, fingerprint)
-	}
+	list := appendFingerprints(nil, slices.AppendSeq(slices.Clip(o.Outdated), maps.Keys(removed)))
 	w.b.add(recordClaim, slot, rank, list)
 
 	t.claims.slots.add(slot)

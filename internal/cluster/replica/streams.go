@@ -141,6 +141,7 @@ func (s *Streams) target(to Target) *target {
 		t = &target{s: s, peer: to.Peer, stream: s.last, kick: await.NewSignal()}
 		t.ctx, t.cancel = context.WithCancel(s.ctx)
 		t.queue.seed = maphash.MakeSeed()
+		t.resendAt = map[engine.DB]int64{}
 		t.window.most = copyBytes
 		t.appetite.ColdBelow = engine.AnySize
 		t.addr.Store(new(to.Addr))

@@ -136,13 +136,6 @@ func (t *target) resyncLocked(slot uint16) {
 	t.s.resyncs.Add(1)
 }
 
-// position is how many changes were queued.
-func (t *target) position() uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.queue.end()
-}
-
 // reached returns which slots are full, if all changes up to a goal are with the
 // receiver; else nil.
 func (t *target) reached(goal uint64) *handoff.Set {
@@ -289,25 +282,25 @@ func (t *target) answered(b *Batch, answer Ack) {
 		t.compare(answer.Held)
 	}
 	if t.slots.any(copyOpening) {
-		b.each(t.noteOpened)
+		t.slots.between(copyOpening, copyFills).Each(t.noteOpened)
 	}
 
 	t.window.acknowledge()
 	t.acknowledge()
 }
 
-// noteOpened begins the refill of a slot if a record has opened it. mu is held.
-func (t *target) noteOpened(r record) {
-	if (r.kind != recordReset && r.kind != recordClaim) || t.slots.of(r.slot) != copyOpening {
+// noteOpened begins the refill of a slot. A Batch that opens slots is always asked, so its answer is the next. mu is held.
+func (t *target) noteOpened(slot uint16) {
+	t.owed.add(slot)
+	if t.claims.slots.Has(slot) {
+		t.set(slot, copyMends)
 		return
 	}
 
-	t.owed.add(r.slot)
-	if r.kind == recordClaim {
-		t.set(r.slot, copyMends)
-	} else {
-		t.set(r.slot, copyFills)
-		t.noteReset()
+	t.set(slot, copyFills)
+	if !t.progress.anew {
+		t.progress.anew = true
+		t.s.fullSyncs.Add(1)
 	}
 }
 
