@@ -67,7 +67,7 @@ var frameworks = []framework{
 	{name: "Outage", command: debianPython + "outage.py", at: []string{atProxy}},
 }
 
-// TestFrameworks runs real frameworks with the settings of docs/develop/frameworks.md. `make
+// TestFrameworks runs real frameworks with the settings of docs/reference/clients.md. `make
 // frameworks` installs and runs all of them.
 func TestFrameworks(t *testing.T) {
 	t.Parallel()

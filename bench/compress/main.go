@@ -1,5 +1,5 @@
 // Command compress measures what a rule of `ringcache compress` saves and costs, with real records on real
-// processes. It needs Linux. docs/operate/compression.md says how to give it your own records.
+// processes. It needs Linux. docs/performance/compression.md says how to give it your own records.
 package main
 
 import (

@@ -21,7 +21,7 @@ func TestDocsCurrent(t *testing.T) {
 			continue
 		}
 
-		if err := published.Hold("../../docs/operate/compression.md", name, results[name].Table().String(), *update); err != nil {
+		if err := published.Hold("../../docs/performance/compression.md", name, results[name].Table().String(), *update); err != nil {
 			t.Error(err)
 		}
 	}

@@ -62,7 +62,7 @@ var table = []row{
 			"start it with [`--single`](../start/replace-redis.md#single-mode)."},
 	{code: "TRYAGAIN", err: errs.ErrUnavailable, verdict: TryAgain,
 		words:  regexp.MustCompile(`^(slot \d+ (is changing its owner|has moved and|had an earlier command)|Multiple keys request|this connection is older)`),
-		advice: "The key is [moving to another node](../reference/failures.md#locks-and-counters-while-slots-move). Repeat the command."},
+		advice: "The key is [moving to another node](failures.md#locks-and-counters-while-slots-move). Repeat the command."},
 	{code: "LOADING", err: errs.ErrUnavailable, verdict: Loading,
 		words:  regexp.MustCompile(`^(\w+ is loading the dataset|the node is starting)`),
 		advice: "The node is starting. Repeat the command."},
@@ -76,23 +76,23 @@ var table = []row{
 	{code: "EXECABORT", verdict: Rejected, words: regexp.MustCompile(`^Transaction discarded because of`),
 		advice: "The transaction was dropped. The message, or the reply to one of its commands, says why."},
 	{code: "NOAUTH", err: errs.ErrAuth,
-		advice: "The node has a password. Commands take it from [`RINGCLI_PASSWORD`](../reference/command-line.md#connecting)."},
+		advice: "The node has a password. Commands take it from [`RINGCLI_PASSWORD`](command-line.md#connecting)."},
 	{code: "WRONGPASS", err: errs.ErrAuth, advice: "Check the user and the password, and that the user is `on`."},
 	{code: "NOPERM", err: errs.ErrAuth, advice: "The user lacks the right to a command, key, channel or database. See `ACL GETUSER`."},
 	{code: "OOM", err: errs.ErrNoMemory,
-		advice: "Memory is full, and the [policy](../reference/eviction.md) allows no eviction. " +
+		advice: "Memory is full, and the [policy](eviction.md) allows no eviction. " +
 			"Raise `max-memory`, or choose another policy."},
 
 	{code: Unavailable, err: errs.ErrUnavailable,
-		advice: "A node or [the proxy](proxy.md#failures) could not reach the node that the command needs. " +
+		advice: "A node or [the proxy](../operate/proxy.md#failures) could not reach the node that the command needs. " +
 			"A write may have been executed."},
 	{code: Busy, err: errs.ErrUnavailable, advice: "Connection buffers are full. Retry later, or read replies faster."},
 	{code: TooLarge, err: errs.ErrTooLarge,
-		advice: "The request or its reply exceeds [`max-value`](../reference/limits.md#large-values) or another [limit](../reference/limits.md#requests)."},
-	{code: Wide, advice: "The script [lists keys](../reference/lua.md#scripts-that-list-keys). " +
+		advice: "The request or its reply exceeds [`max-value`](limits.md#large-values) or another [limit](limits.md#requests)."},
+	{code: Wide, advice: "The script [lists keys](lua.md#scripts-that-list-keys). " +
 		"Send it to each node, or without `KEYS` through the proxy."},
 	{code: Upgrade, advice: "The node that the message names runs a release without this feature. Upgrade it."},
-	{code: Window, advice: "The [import window](moving-in.md) has closed. Start the import again."},
+	{code: Window, advice: "The [import window](../operate/moving-in.md) has closed. Start the import again."},
 	{code: NoCopy, advice: "This node has no fresh copy of the hot key. Read it at its owner."},
 
 	{code: Auth, err: errs.ErrAuth},

@@ -67,7 +67,7 @@ func TestCodesAreSpelledOnlyInTheTable(t *testing.T) {
 }
 
 func TestDocs(t *testing.T) {
-	const path = "../../../docs/operate/troubleshooting.md"
+	const path = "../../../docs/reference/errors.md"
 	const head = "| code | Go error | any command may be repeated | what to do |\n|---|---|---|---|\n"
 	names := map[error]string{errs.ErrUnavailable: "`ErrUnavailable`", errs.ErrAuth: "`ErrAuth`",
 		errs.ErrNoMemory: "`ErrNoMemory`", errs.ErrTooLarge: "`ErrTooLarge`"}

@@ -16,7 +16,7 @@ var (
 	// guides are the pages of which every shell block needs a script.
 	guides = []string{"README*.md", "docs/start/*.md", "docs/concepts/*.md", "docs/develop/*.md", "docs/operate/*.md", "examples/*/README.md",
 		"docs/reference/cluster-changes.md", "docs/reference/command-line.md", "docs/reference/delete-by-prefix.md",
-		"docs/reference/findings.md", "docs/reference/limits.md", "docs/reference/lua.md"}
+		"docs/reference/compatibility.md", "docs/reference/findings.md", "docs/reference/limits.md", "docs/reference/lua.md"}
 	// otherPages have commands that measure or release, for minutes or hours.
 	otherPages = []string{"CONTRIBUTING.md", "docs/performance/*.md", "docs/reference/*.md", "docs/internals/*.md"}
 

@@ -38,7 +38,7 @@ redis del user:42 >/dev/null
 run 'ringcache why'
 says 'cause +deleted \(certain\)' 'slot +15880 on ' when 'records +reach back'
 
-page docs/operate/operations.md
+page docs/reference/cluster-changes.md
 run 'slot-stats'
 says OK cpu-usec network-bytes-in OK
 

@@ -1,4 +1,4 @@
-page docs/develop/compatibility.md
+page docs/reference/compatibility.md
 terminal '--notify-keyspace-events Ex'
 healthy 1
 terminal 'redis-cli -p 7001 subscribe'
