@@ -48,7 +48,7 @@ vet: ## go vet and staticcheck on all modules, with their tests, build tags and 
 
 # The checks allocate, so the tests of allocations are left out.
 invariants: ## the engine and its nearest users, built with the engine's checks of itself
-	@ONLY='/(engine|exec|local|lua|node|replica)$$' scripts/test.sh invariants -short -tags invariant,integration -skip Alloc $(TESTFLAGS)
+	@ONLY='/(engine|exec|local|lua|node|replica|handoff)$$' scripts/test.sh invariants -short -tags invariant,integration -skip Alloc $(TESTFLAGS)
 
 lint: ## the project's own rules: imports, names, lengths, links
 	go test -count=1 ./internal/testkit/lint

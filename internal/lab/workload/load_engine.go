@@ -204,6 +204,8 @@ func (e *loadEngine) route(r loadRequest) *loadNode {
 func (e *loadEngine) refused(n *loadNode, r loadRequest, line []byte) {
 	if slot, addr, ok := moved(line, n.addr); ok && r.hops < maxHops {
 		e.moved.Add(1)
+		// Slots move by the thousand. Learning each by itself, the cold ones would still lead to a node that stops.
+		e.work.Go(e.refresh) // ends with one round over the servers
 		if to := e.find(addr); to != nil {
 			e.slots[slot].Store(to)
 			r.hops++
