@@ -319,7 +319,7 @@ func (t *Transfer) add(w *Window, e entry, at int64, background bool) engine.Add
 		return engine.Touched
 	}
 	r, err := t.eng.AddToWindow(w.slot, w.gen, engine.Arrival{DB: db, Key: key, Type: e.typ, Value: e.value, Deadline: deadline,
-		Heat: e.heat, Paged: e.paged, Urgent: !background, Lent: w.Lent, Redate: t.skews.redater(w.From.Peer.ID, e.typ)})
+		Heat: e.heat, Paged: e.paged, Urgent: !background, Lent: w.Lent, Saved: w.Saved, Redate: t.skews.redater(w.From.Peer.ID, e.typ)})
 	w.filtering.RUnlock()
 	switch {
 	case errors.Is(err, engine.ErrPartGap):

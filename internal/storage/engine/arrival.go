@@ -27,6 +27,8 @@ type Arrival struct {
 	// Lent says that its previous owner keeps it if it is not stored. Then nothing is gained by
 	// displacing an entry that is as hot, and it may be offered again.
 	Lent bool
+	// Saved says that it does so in a warm file, and is probably back soon.
+	Saved bool
 	// Redate is nil unless it comes from a node with another clock.
 	Redate Redate
 
@@ -68,7 +70,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy
-	} else if a.Lent && !a.Urgent && e.Full() && !e.hasColder(p, e.worthOfArrival(p, &a)) {
+	} else if a.Lent && !a.Urgent && e.Full() && (e.staysInFile(&a) || !e.hasColder(p, e.worthOfArrival(p, &a))) {
 		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
 	}
 	if how != outranked && e.Compressing() {
@@ -104,6 +106,12 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 			how = outranked
 		}
 	}
+}
+
+// staysInFile reports whether an arrival is not hot enough to displace anything. What it displaces is gone for good,
+// while it would be back with its node. One read says little: most keys of a full cache have had one.
+func (e *Engine) staysInFile(a *Arrival) bool {
+	return a.Saved && a.Heat.Worth() <= rank.Read && e.KeepsReplicas() && e.shelters()
 }
 
 // queueOfArrival returns the queue of a shaped write that has moved here.
