@@ -224,6 +224,29 @@ func TestReplicasAnswerBehindAnOpenBreaker(t *testing.T) {
 	})
 }
 
+// An open breaker admits one call at a time, and only a read finds out that replicas must answer.
+func TestFailingDeletesKeptReadsFromTheReplicas(t *testing.T) {
+	needsOwnNodes(t)
+	inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: 1}, func(w *world) {
+		w.gets(w.process(options{}), "{t}k", "v")
+		pass(10 * time.Second)
+		c := w.process(options{Policy: client.FailFast})
+		w.gets(c, "{t}k", "v")
+
+		w.Freeze(w.Owner("c:{t}k"))
+		for round := range 30 {
+			if c.Invalidate(w.Context(), "{t}other") == nil {
+				w.Fatal("a frozen node has confirmed a delete")
+			}
+			if round >= 10 {
+				w.gets(c, "{t}k", "v", client.SourceCopy)
+			}
+			pass(23 * ms)
+		}
+		w.Heal()
+	})
+}
+
 func TestContextIsHeededWhileDialling(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		c := w.process(options{})

@@ -105,10 +105,10 @@ func Refused(err error) bool {
 	return k == kindRefused || k == kindDial && (isNoRoute(err) || isCutShort(err))
 }
 
-// ReadsCopy tells whether reads of a slot go to a replica at present.
+// ReadsCopy tells whether reads of a slot go to a replica at present, even if only writes have met the silence.
 func (r *Router) ReadsCopy(slot uint16) bool {
 	e := r.Table().owner(slot)
-	return e != nil && e.wasDown(time.Now()) && r.HasCopy(slot)
+	return e != nil && e.isSilent(time.Now()) && r.HasCopy(slot)
 }
 
 // HasCopy tells whether reads of a slot could go to a replica.
