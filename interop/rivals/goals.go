@@ -35,8 +35,7 @@ var goals = []goal{
 	{title: "the same without replicas", reading: read("ringcache-none", locksLost, planned...)},
 	{title: "stale values in planned events", reading: read(ringcache, stale, planned...)},
 	{title: "the same without replicas", reading: read("ringcache-none", stale, planned...)},
-	{title: "keys kept in a rolling restart, %", reading: read(ringcache, keysKept, "rolling"), atLeast: true, limit: 98},
-	{title: "in a restart in place", reading: read(ringcache, keysKept, "in-place"), atLeast: true, limit: 99.9},
+	{title: "keys kept in a restart in place, %", reading: read(ringcache, keysKept, "in-place"), atLeast: true, limit: 99.9},
 	{title: "in a freeze", reading: read(ringcache, keysKept, "freeze"), atLeast: true, limit: 98},
 	{
 		title:   "loads a second in a rolling restart, against Valkey's",

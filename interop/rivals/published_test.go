@@ -86,7 +86,7 @@ func holdPictures(t *testing.T, o outcome) {
 func TestMissedLimitIsPrintedAsSuch(t *testing.T) {
 	o := outcome{runs: map[string][]*result{}}
 	for _, kept := range []int{99, 90, 97} {
-		o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{{Name: "rolling", Sampled: 100, Kept: kept}}})
+		o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{{Name: "freeze", Sampled: 100, Kept: kept}}})
 	}
 
 	for _, want := range []string{"| 97.0 (90.0–99.0) | 98.0 | **missed** |", "planned events |  |  | **not measured** |"} {
