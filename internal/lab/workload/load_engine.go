@@ -167,25 +167,47 @@ func (e *loadEngine) find(addr string) *loadNode {
 
 // refresh asks for the slots again, at most every few hundred milliseconds.
 func (e *loadEngine) refresh() {
+	if !e.refreshIsDue() {
+		return
+	}
+	for _, n := range e.all() {
+		if e.adoptTableOf(n) {
+			return
+		}
+	}
+}
+
+func (e *loadEngine) refreshIsDue() bool {
 	e.mu.Lock()
+	defer e.mu.Unlock()
+
 	soon := time.Since(e.refreshed) < 3*loadRetry
 	if !soon {
 		e.refreshed = time.Now()
 	}
-	e.mu.Unlock()
-	if soon || !e.cluster {
+	return !soon && e.cluster
+}
+
+func (e *loadEngine) adoptTableOf(n *loadNode) bool {
+	v, err := e.askSlots(e.ctx, n.addr)
+	if err != nil || v.Err() != nil {
+		return false
+	}
+
+	slots, err := fleet.ParseSlots(v, n.addr)
+	if err == nil {
+		e.adoptSlots(slots)
+	}
+	return err == nil
+}
+
+// reloadFrom fetches the table of a node that has sent a redirect, unless one was fetched just now.
+func (e *loadEngine) reloadFrom(n *loadNode) {
+	if !e.refreshIsDue() {
 		return
 	}
-	for _, n := range e.all() {
-		v, err := e.askSlots(e.ctx, n.addr)
-		if err != nil || v.Err() != nil {
-			continue
-		}
-		if slots, err := fleet.ParseSlots(v, n.addr); err == nil {
-			e.adoptSlots(slots)
-			return
-		}
-	}
+
+	e.work.Go(func() { e.adoptTableOf(n) }) // ends with one call
 }
 
 // all are the servers known so far.
@@ -205,7 +227,7 @@ func (e *loadEngine) refused(n *loadNode, r loadRequest, line []byte) {
 	if slot, addr, ok := moved(line, n.addr); ok && r.hops < maxHops {
 		e.moved.Add(1)
 		// Slots move by the thousand. Learning each by itself, the cold ones would still lead to a node that stops.
-		e.work.Go(e.refresh) // ends with one round over the servers
+		e.reloadFrom(n)
 		if to := e.find(addr); to != nil {
 			e.slots[slot].Store(to)
 			r.hops++

@@ -15,6 +15,8 @@ var problemWords = []Words{
 	{EN: "{0} does not answer", ZH: "{0} 没有响应"},
 	{EN: "{0} has view {1}", ZH: "{0} 的集群视图不同（{1}）"},
 	{EN: "{0} knows other pins", ZH: "{0} 的槽固定设置与其他节点不同"},
+	{EN: "{0} has weight 0 because it fell silent and was replaced twice; it takes its slots back if it runs steadily for another {1} s (steady-after)",
+		ZH: "{0} 两次失去响应并被接管，权重已降为 0；再稳定运行 {1} 秒后将收回它的槽"},
 	{EN: "{0} cannot reach {1}", ZH: "{0} 无法连接 {1}"},
 	{EN: "{0} slots have no owner", ZH: "{0} 个槽没有所属节点"},
 	{EN: "{0} nodes are joining, {1} leaving; {2} slots of {3} are served, {4} wait for agreement; {5} changes run",
@@ -28,7 +30,8 @@ func onlyStepsApart(problems []string) bool {
 	return len(others) == 1 && strings.HasSuffix(others[0], " changes run")
 }
 
-var placeholder = regexp.MustCompile(`\{\d\}`)
+// placeholder finds {0} and its like after regexp.QuoteMeta.
+var placeholder = regexp.MustCompile(`\\\{\d\\\}`)
 
 // problemsOf joins the problems of a status into a sentence.
 func problemsOf(problems []string) Words {
@@ -42,7 +45,7 @@ func problemsOf(problems []string) Words {
 // translateProblem leaves a problem of a later release as it is.
 func translateProblem(problem string) string {
 	for _, w := range problemWords {
-		pattern := regexp.MustCompile("^" + placeholder.ReplaceAllString(w.EN, `(\S*)`) + "$")
+		pattern := regexp.MustCompile("^" + placeholder.ReplaceAllString(regexp.QuoteMeta(w.EN), `(\S*)`) + "$")
 		found := pattern.FindStringSubmatch(problem)
 		if found == nil {
 			continue

@@ -15,7 +15,7 @@ func TestProblemsOfTheStatusWereEnglishOnChinesePages(t *testing.T) {
 		{Addr: "[::1]:1", Health: "suspect"},
 		{Addr: "[::1]:2", Health: "dead", State: "joining"},
 		{Addr: "[::1]:3", Health: "degraded", Answers: true, Figures: controlapi.Figures{View: "2", Unreached: []string{"[::1]:4"}}},
-		{Addr: "[::1]:4", Health: "alive", Answers: true, Figures: controlapi.Figures{View: "1", PinsDigest: "other"}},
+		{Addr: "[::1]:4", Health: "alive", Answers: true, Figures: controlapi.Figures{View: "1", PinsDigest: "other", UnsteadyMS: 9000}},
 	}, "")
 	english := regexp.MustCompile(`[a-z]`)
 	for _, w := range []Words{problemsOf(status.Problems), OfStatus(&status, "")[0].Details[0]} {

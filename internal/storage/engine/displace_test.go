@@ -290,6 +290,19 @@ func TestAFewHotLoansDisplacedManyKeys(t *testing.T) {
 	}
 }
 
+func TestKeysWithOneReadDisplacedOthersInARestart(t *testing.T) {
+	for reads, want := range map[int]AddResult{1: Outranked, 2: Added} {
+		c := newCrowd(t, Options{ReplicaShare: 0.25}, 200)
+		c.write(0, 2*c.fits())
+		c.open()
+
+		got, err := c.arrive(1e6, Arrival{Lent: true, Saved: true, Heat: rank.Of(reads, false, 0)})
+		if got != want || err != nil {
+			t.Errorf("with %d reads: %v, %v; want %v", reads, got, err, want)
+		}
+	}
+}
+
 // Cold loans had taken a large hole, and the hot ones that followed displaced the engine's own keys beside them.
 func TestLoansDisplacedOwnKeys(t *testing.T) {
 	c := newCrowd(t, Options{}, 200)

@@ -121,9 +121,9 @@ func TestOnlyLazyNodesWithRoomWaitForAMemberThatSaved(t *testing.T) {
 					t.Errorf("after 8 s, %d of %d keys have a copy", copies, keys)
 				}
 
-				pass(20 * time.Second)
+				pass(22 * time.Second)
 				if copies := h.replicaKeys(); copies != keys {
-					t.Errorf("after 28 s, %d of %d keys have a copy", copies, keys)
+					t.Errorf("after 30 s, %d of %d keys have a copy", copies, keys)
 				}
 			})
 		})

@@ -36,7 +36,7 @@ func TestEveryExcuseRestsOnTheManual(t *testing.T) {
 func TestNoExcuseAsksTheProduct(t *testing.T) {
 	// Who may call what. These functions wait, count or report, and excuse nothing.
 	callers := map[string][]string{
-		"Barrier":    {"hasSettled", "describe", "fades", "countRules"},
+		"Barrier":    {"hasSettled", "describe", "fades", "countRules", "checkStates"},
 		"fades":      {"checkStatus", "finish"},
 		"Introspect": {"checkBounds", "checkCold"},
 		"Engine":     {"peek", "countCompressed"},
