@@ -56,6 +56,10 @@ func TestRestartOfAFullNodeMovedAllItsEntries(t *testing.T) {
 		keys := h.servedKeys()
 		_, _, before := s.Net.Traffic()
 
+		// Evictions have used up the reads of some. Those would depend on their copies, of which a drain can evict a few.
+		h.check()
+		h.check()
+
 		h.drain("a")
 		h.check() // in case that it never returns
 		h.write("new", written)
@@ -70,7 +74,7 @@ func TestRestartOfAFullNodeMovedAllItsEntries(t *testing.T) {
 		if moved > written {
 			t.Errorf("%d keys have moved back, and only %d were written", moved, written)
 		}
-		if h.servedKeys() < keys*93/100 { // rows that move displace colder ones
+		if h.servedKeys() < keys*96/100 { // rows that move displace colder ones
 			t.Errorf("%d of %d keys are left", h.servedKeys(), keys)
 		}
 	})
@@ -85,6 +89,7 @@ func TestStopOfAFullNodeMovesHotRowsButNotColdOnes(t *testing.T) {
 			o.ReplicaMemory = 0.05
 		})
 		h.heatUp(900)
+		h.check() // the last evictions may have used up their reads
 		keys := h.servedKeys()
 
 		h.drain("a")
