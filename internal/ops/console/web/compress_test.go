@@ -10,9 +10,12 @@ import (
 
 func TestAFullClusterOffersCompressionAndShowsTheSaving(t *testing.T) {
 	c := startCluster(t, 1, "--max-memory", "16mb")
-	for i := range 3000 {
-		c.send("SET", fmt.Sprint("<page>:", i), strings.Repeat(fmt.Sprintf("<td>%d</td>", i), 500))
+	fill := func() {
+		for i := range 3000 {
+			c.send("SET", fmt.Sprint("<page>:", i), strings.Repeat(fmt.Sprintf("<td>%d</td>", i), 500))
+		}
 	}
+	fill()
 
 	b := openTab(t)
 	b.do(chromedp.Navigate(c.url + "#/nodes"))
@@ -20,6 +23,7 @@ func TestAFullClusterOffersCompressionAndShowsTheSaving(t *testing.T) {
 	b.inspect("compression-advice")
 
 	c.cli("compress", "set", "<page>:*")
+	fill() // the node may have evicted for its heap meanwhile, and compresses nothing below 7/8 of its memory
 	b.shows("#compression", "Compression saves", "<page>:*", "→")
 	b.click("#lang")
 	b.shows("#compression", "压缩节省了")
