@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/classrules"
@@ -82,6 +83,7 @@ type Node struct {
 	secrets *peer.Secrets
 	auth    *respclient.PeerAuth
 	conns   *peer.Conns
+	speeds  *timing.Peers
 	router  *respclient.Router // for embedded calls; nil for a node without a listener
 	near    *nearcache.Cache   // for embedded reads of hot keys; nil without a router
 
@@ -197,6 +199,7 @@ func openNode(o Options) (*Node, error) {
 	n.self.m = topology.Member{ID: n.id, Boot: n.boot, Sequence: 1, State: topology.Joining,
 		Zone: o.Zone, Host: o.Host, Port: o.Port}
 	n.weight.Weight, n.self.m.Weight = control.OpenWeight(o.DataDir, o.Weight, n.log)
+	n.speeds = timing.NewPeers()
 	n.openHandoff()
 	n.restore(took) // before the services, which would take what it drops for a client's change
 	err = n.openConns()
@@ -232,7 +235,7 @@ func (n *Node) openHandoff() {
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: hookedSlots{n.transfer, n},
 		Log: n.eng, Seeded: o.Seeded, Seeds: o.sought(), ServeUnverified: o.ServeUnverified, Send: n.sendRelease, Logger: n.log,
 		KeepCopies: o.KeepsCopies(), HoldsCopies: n.copies.holdsCopies, Missed: n.copies.missedByCopies,
-		Steady: n.copies.isSteady, Moves: n.transfer,
+		Steady: n.copies.isSteady, Moves: n.transfer, Peers: n.speeds,
 		Linked: func() bool { return n.twins.Active() }, Census: n.losses.noteCensus})
 	n.inspector = missreason.NewInspector(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()

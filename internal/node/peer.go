@@ -25,7 +25,7 @@ func (n *Node) openConns() (err error) {
 	n.auth = &respclient.PeerAuth{Cluster: n.o.ClusterName, Ring: n.secrets.Ring, Self: n.id}
 	n.conns, err = peer.Open(n.ctx, peer.Options{Conn: respclient.Options{Dialer: n.o.Dialer, Peer: n.auth, Proto: 2}, Params: n.o.params(),
 		Self: n.self.get, View: n.View, Observer: func() peer.Observer { return n.membership() }, OnContact: n.gate.Contact, Logger: n.log,
-		Lag: &n.health.check.Lag, PlainDialer: n.o.PlainDialer, Secrets: n.secrets, Members: n.knownMembers, Exchange: func(gossip string) { n.membership().Exchange(gossip) }})
+		Lag: &n.health.check.Lag, Speeds: n.speeds, PlainDialer: n.o.PlainDialer, Secrets: n.secrets, Members: n.knownMembers, Exchange: func(gossip string) { n.membership().Exchange(gossip) }})
 	if err != nil {
 		return err
 	}

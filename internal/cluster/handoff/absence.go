@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
@@ -85,7 +86,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	b.mergeReported()
 
 	// A starved node hears nobody for seconds, and so begins another Recheck in the middle of its return.
-	b.starved = ((b.rechecking && b.starved) || b.now().Sub(b.rechecked) >= slowRecheck) && !b.awaitsFiles()
+	b.starved = ((b.rechecking && b.starved) || b.now().Sub(b.rechecked) >= timing.Starved) && !b.awaitsFiles()
 	b.longAway = ((b.rechecking && b.longAway) || stood >= longStandstill) && !b.awaitsFiles()
 	b.rechecking, b.suspended = true, false
 	return b.askEverybody()

@@ -81,7 +81,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 
 	for failed := false; r.depart(ctx, a, !failed); {
 		limit := timeout
-		a.Long = r.answers.Within(timing.Patience) >= slowAgreement
+		a.Long = r.o.Peers.Handovers.Within(timing.Patience) >= timing.Answer
 		if a.Long && a.ID != 0 {
 			limit = timing.Patience
 		}
@@ -94,7 +94,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 
 		took := time.Since(sent)
 		if err == nil {
-			r.answers.Note(took)
+			r.o.Peers.Handovers.Note(took)
 		}
 		if took >= timeout {
 			timeout = 2 * askTimeout
@@ -119,7 +119,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 		}
 
 		least := min(max(took, time.Duration(asked)*repeatSpacing), slowRepeatMax)
-		if answer.Ready && took >= slowAgreement { // a repeat that is under way would hold up the last Ask
+		if answer.Ready && took >= timing.Answer { // a repeat that is under way would hold up the last Ask
 			least = min(2*took, longAgreementLife)
 		}
 		a, again = r.backOff(ctx, a, max(wait, least)+rand.N(repeatJitter))

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
@@ -190,7 +191,7 @@ func TestStandInThatDiedBetweenStepsLeftNoGap(t *testing.T) {
 
 	asks := woken.Recheck(0)
 	for range 2 {
-		asks = woken.Answered(asks[0], Answer{Ready: true, took: slowReady})
+		asks = woken.Answered(asks[0], Answer{Ready: true, took: timing.Busy})
 	}
 	if asked := SetOf(asks[0].Ranges).Len(); asked != stepSlots {
 		t.Fatalf("a slow stand-in is asked for %d slots", asked)

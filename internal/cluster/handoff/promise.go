@@ -10,17 +10,15 @@ import (
 )
 
 // An agreement counts for two seconds, and on starved nodes no round of answers is that quick. Slots that have been
-// given up would stay unserved for as long as the load lasts. So an asker that has seen slow answers asks for a long
-// agreement. A member that gives one keeps, for that much longer, the two promises on which every agreement rests:
+// given up would stay unserved for as long as the load lasts. So an asker that has waited a whole timing.Answer, half
+// of that life, asks for a long agreement.
+//
+// A member that gives one keeps, for that much longer, the two promises on which every agreement rests:
 // it does not declare the asker dead for its silence, and it takes no copies of the slots from anybody else.
 
-const (
-	// longAgreementLife is agreementLife for such an agreement. A verdict on a silent node takes about as long anyway.
-	// Both sides must mean the same time, so it cannot change.
-	longAgreementLife = 10 * time.Second
-	// slowAgreement is the time of an answer after which long ones are asked for.
-	slowAgreement = agreementLife / 2
-)
+// longAgreementLife is agreementLife for such an agreement. A verdict on a silent node takes about as long anyway.
+// Both sides must mean the same time, so it cannot change.
+const longAgreementLife = 10 * time.Second
 
 func lifeOf(long bool) time.Duration {
 	if long {

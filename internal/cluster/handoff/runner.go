@@ -1,6 +1,7 @@
 package handoff
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -48,6 +49,8 @@ type RunnerOptions struct {
 	Steady func(Peer) bool
 	// Moves may be nil without HoldsCopies and Steady.
 	Moves Moves
+	// Peers is the node's estimate of the others; nil: one of the Runner's own.
+	Peers *timing.Peers
 
 	// Census hears of each slot that is gained; it may be nil. It must not call the Runner.
 	Census func(Census)
@@ -78,7 +81,6 @@ type Runner struct {
 	released     Set       // for which last Asks have left, so nobody may be serving them
 
 	stepping   atomic.Bool         // see Stepping
-	answers    timing.Peak         // to Asks alone: a long agreement delays copies and verdicts, so no other slow call may cause one
 	agreements map[uint64]datedAsk // by ID; see renewAgreements
 	promises   promises
 
@@ -87,6 +89,7 @@ type Runner struct {
 
 // NewRunner starts a Runner for a node that serves nothing yet.
 func NewRunner(o RunnerOptions) *Runner {
+	o.Peers = cmp.Or(o.Peers, timing.NewPeers())
 	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
 	r := &Runner{o: o, flying: map[uint64]bool{}, agreements: map[uint64]datedAsk{},
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}

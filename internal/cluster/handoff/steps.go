@@ -29,14 +29,10 @@ const (
 	starvedStepSlots = 64
 	longHold         = timing.Slow
 	shortHold        = timing.Tick
-	// slowReady is a time for READY at which giving thousands of slots up would take seconds.
-	slowReady = 50 * time.Millisecond
 	// stepsWithin is how soon an owner that takes steps asks again.
 	stepsWithin = maxRest + slowRepeatMax
 	// longStandstill is one after which others are likely to serve this node's slots.
 	longStandstill = 10 * time.Second
-	// slowRecheck is slowReady for this node and their merge: the time that it took to note a standstill in its slots.
-	slowRecheck = 200 * time.Millisecond
 )
 
 // stepOfFile returns how many slots a node takes back at a time; 0: all.
@@ -55,7 +51,7 @@ func stepOfFile(was Previous) int {
 func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	// The stand-in must have run since the stop: otherwise the file is withheld until all of its slots are open.
 	large := b.fileStep != 0 && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
-	slow := (took >= slowReady || b.starved || b.longAway) && b.gained.Len() > stepSlots && !b.awaitsFiles()
+	slow := (took >= timing.Busy || b.starved || b.longAway) && b.gained.Len() > stepSlots && !b.awaitsFiles()
 	if b.step != 0 || (!large && !slow) {
 		return false
 	}
@@ -71,7 +67,7 @@ func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 
 // noteStarvation judges by all answers to a recheck. Under a CPU limit, the one that matters can be quick by chance.
 func (b *Barrier) noteStarvation(a *Answer) {
-	if b.rechecking && (a.Ready || a.Why != "") && a.took >= slowRecheck && !b.awaitsFiles() {
+	if b.rechecking && (a.Ready || a.Why != "") && a.took >= timing.Starved && !b.awaitsFiles() {
 		b.starved = true
 	}
 }

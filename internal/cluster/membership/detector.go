@@ -365,7 +365,7 @@ func (p *detector) checkHoldDown(now time.Time, q *peer) {
 // holdEnd is when the hold of a gone peer is over: a dial begun later decides.
 // The mass guard extends it.
 func (p *detector) holdEnd(q *peer) time.Time {
-	end := q.goneAt.Add(p.hold + q.grace())
+	end := q.goneAt.Add(p.hold + q.leeway())
 	if p.guard == guardHolding && end.Before(p.guardUntil) {
 		return p.guardUntil
 	}
@@ -378,7 +378,7 @@ func (p *detector) holdEnd(q *peer) time.Time {
 // checkSilence declares q dead if its data port has long been silent for us and for half
 // of the other members. Gossip may not notice such a fault.
 func (p *detector) checkSilence(now time.Time, q *peer) {
-	limit := max(silenceLimit, p.hold) + q.grace()
+	limit := max(silenceLimit, p.hold) + q.leeway()
 	if q.fails < silenceDials || now.Sub(q.failSince) < limit || q.lastStart.Before(p.guardEnd) {
 		return
 	}

@@ -33,7 +33,7 @@ func (p *detector) checkMajority(now time.Time, q *peer) {
 	}
 
 	silence := now.Sub(q.failSince)
-	if !p.seemsGone(q) || silence < limit+q.grace() || p.spares(q) {
+	if !p.seemsGone(q) || silence < limit+q.leeway() || p.spares(q) {
 		return
 	}
 

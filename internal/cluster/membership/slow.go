@@ -38,8 +38,8 @@ func (p *detector) discountStarvation(gap time.Duration) {
 	}
 }
 
-// grace is how much longer than others q may be silent.
-func (q *peer) grace() time.Duration { return q.slowness + q.starved }
+// leeway is how much longer than others q may be silent.
+func (q *peer) leeway() time.Duration { return q.slowness + q.starved }
 
 // needsDials reports whether q is dialled although data replies come from it. The first dial opens
 // the standing connection while that is still easy, and only a dial shows that a slowness is over.

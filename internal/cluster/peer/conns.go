@@ -57,6 +57,7 @@ type Options struct {
 	Observer  func() Observer // returns nil until membership runs
 	OnContact func()          // any member has answered
 	Lag       *timing.Peak    // of this node
+	Speeds    *timing.Peers   // of the others; every answer and timeout is noted there
 	Logger    *slog.Logger
 
 	PlainDialer respclient.Dialer // Conn.Dialer without TLS; nil: that has none
@@ -74,7 +75,6 @@ type Conns struct {
 	// relays carry calls to one member through another. Such a call may wait, and must not hold
 	// up those to the member in the middle.
 	relays  [Lanes]*respclient.Peers
-	speeds  *timing.Peers
 	detours detours
 	knocks  knocks
 
@@ -88,7 +88,7 @@ type Conns struct {
 
 // Open makes the connections of a node that ends with ctx.
 func Open(ctx context.Context, o Options) (l *Conns, err error) {
-	l = &Conns{o: o, ctx: ctx, speeds: timing.NewPeers(), detours: detours{turn: map[topology.NodeID]int{}}}
+	l = &Conns{o: o, ctx: ctx, detours: detours{turn: map[topology.NodeID]int{}}}
 	l.knocks = knocks{lag: o.Lag, dial: o.PlainDialer, latest: map[string]knock{}}
 	if o.PlainDialer == nil {
 		l.knocks.dial = o.Conn.Dialer
@@ -147,7 +147,7 @@ func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID,
 		if lane != Probes { // its answers take long during a cut
 			shows |= timing.Load
 		}
-		l.speeds.Note(to, time.Since(began), shows)
+		l.o.Speeds.Note(to, time.Since(began), shows)
 		l.knocks.forget(addr)
 	} else if errors.Is(err, errs.ErrTimeout) && l.onlySlow(to, addr, began) {
 		return v, err
@@ -192,7 +192,7 @@ func (l *Conns) Report(ctx context.Context, id topology.NodeID, err error) {
 // Prune closes the connections to former members once they are many: nodes come and go at ever new
 // addresses, and a lane has limited room.
 func (l *Conns) Prune() {
-	l.speeds.Prune()
+	l.o.Speeds.Prune()
 	v := l.o.View()
 	l.standing.prune(v)
 	for _, lane := range slices.Concat(l.lanes[:], l.relays[:]) {

@@ -49,7 +49,7 @@ func (l *Conns) Congested() bool {
 			starting++
 		}
 	}
-	if slow, _ := l.speeds.Slowness(); slow >= congestedMembers || starting >= startingCrowd {
+	if slow, _ := l.o.Speeds.Slowness(); slow >= congestedMembers || starting >= startingCrowd {
 		l.congestedAt.Store(new(time.Now()))
 	}
 
@@ -66,7 +66,7 @@ func (l *Conns) MayBeCongested(addr string) bool {
 
 // callsAreSlow tells whether a call may take seconds, also in a small cluster. Calls then wait longer, but probes do not.
 func (l *Conns) callsAreSlow() bool {
-	_, starved := l.speeds.Slowness()
+	_, starved := l.o.Speeds.Slowness()
 
 	return starved || l.Congested()
 }
@@ -74,15 +74,15 @@ func (l *Conns) callsAreSlow() bool {
 // onlySlow tells whether slowness explains the timeout of a call that began at a time.
 func (l *Conns) onlySlow(to topology.NodeID, addr string, began time.Time) bool {
 	// The limit allows for a patient handshake and one call.
-	if l.callsAreSlow() && l.knocks.accepted(l.ctx, addr) && l.speeds.Overdue(to, began) < timing.Patience+timing.Call {
+	if l.callsAreSlow() && l.knocks.accepted(l.ctx, addr) && l.o.Speeds.Overdue(to, began) < timing.Patience+timing.Call {
 		return true
 	}
 
 	// Other answers excuse only so much, since a firewall may pass old connections and drop new ones.
 	waited := time.Since(began)
-	timeout := l.speeds.Timeout()
+	timeout := l.o.Speeds.Timeout()
 
-	return waited < timing.Call && (l.speeds.HeardSince(to, began) || (timeout > timing.Answer && waited < timeout))
+	return waited < timing.Call && (l.o.Speeds.HeardSince(to, began) || (timeout > timing.Answer && waited < timeout))
 }
 
 // Insist is CallAt for a command that may arrive twice, and has a distant deadline. If the member is silent
@@ -97,7 +97,7 @@ func (l *Conns) Insist(ctx context.Context, lane Lane, to topology.NodeID, addr 
 
 	began := time.Now()
 	relayed := make(chan resp.Value, 1)
-	overdue := time.AfterFunc(l.speeds.Timeout(), func() { // ends with ctx
+	overdue := time.AfterFunc(l.o.Speeds.Timeout(), func() { // ends with ctx
 		defer close(relayed)
 		if v, ok := l.goAround(ctx, lane, to, addr, command, began); ok {
 			relayed <- v
@@ -122,7 +122,7 @@ func (l *Conns) Insist(ctx context.Context, lane Lane, to topology.NodeID, addr 
 func (l *Conns) goAround(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte, since time.Time) (resp.Value, bool) {
 	for ctx.Err() == nil {
 		now := time.Now()
-		if l.speeds.HeardSince(to, since) {
+		if l.o.Speeds.HeardSince(to, since) {
 			since = now
 		} else if !l.onlySlow(to, addr, since) && l.middleFor(to) == "" {
 			l.Report(ctx, to, errs.ErrTimeout)

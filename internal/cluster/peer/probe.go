@@ -30,7 +30,7 @@ func (l *Conns) Probe(ctx context.Context, m topology.Member) error {
 	began := time.Now()
 	err := l.probe(ctx, m)
 	if err == nil {
-		l.speeds.Note(m.ID, time.Since(began), timing.Load)
+		l.o.Speeds.Note(m.ID, time.Since(began), timing.Load)
 		l.knocks.forget(m.Addr())
 	}
 

@@ -105,7 +105,7 @@ func (l *Conns) reaches(to topology.NodeID, addr string) bool {
 	began := time.Now()
 	_, err := l.lanes[Control].Do(ctx, addr, resp.AppendCommandStrings(nil, "RC.PING"))
 	if err == nil {
-		l.speeds.Note(to, time.Since(began), timing.Reach)
+		l.o.Speeds.Note(to, time.Since(began), timing.Reach)
 	}
 
 	return err == nil || errors.Is(err, errs.ErrClosed)
@@ -120,7 +120,7 @@ func (d *detours) close() {
 
 // callThrough relays a command. If that fails, the next one goes through another member.
 func (l *Conns) callThrough(ctx context.Context, lane Lane, middle string, to topology.NodeID, addr string, command []byte) (resp.Value, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.speeds.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, l.o.Speeds.Timeout())
 	defer cancel()
 
 	v, err := l.relay(ctx, lane, middle, to, command)

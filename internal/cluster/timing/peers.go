@@ -21,7 +21,11 @@ type estimate struct {
 
 // Peers has the estimate of each peer, and what follows from all of them.
 type Peers struct {
-	calls Peak
+	// Handovers has the answers to Asks alone. They decide on long agreements, which delay replicas and
+	// verdicts, so no other slow call may count.
+	Handovers Peak
+
+	calls Peak // of every kind
 
 	mu        sync.Mutex
 	of        map[topology.NodeID]estimate

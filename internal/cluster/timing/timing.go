@@ -20,6 +20,10 @@ const (
 
 // How long things may take, from the shortest to the longest.
 const (
+	// Busy is a look at a node's slots that is so slow that giving thousands of them up would take seconds.
+	Busy = Tick / 2
+	// Starved is such a look that a CPU quota has stopped twice. Even hundreds of slots take seconds then.
+	Starved = 2 * Tick
 	// Stall is a delay of its own timers that a node with enough CPU never has. A quota stops it for less than 100 ms at a time.
 	Stall = 250 * time.Millisecond
 	// Slow is an answer that one lost packet, which TCP repairs in 200 ms, does not explain.
