@@ -35,7 +35,7 @@ func (b *bench) cpu(t *result) (failures error) {
 	control := b.readsAndWrites(t, "control, both without a rule", b.rows, 0.25)
 	failures = b.with(control, plain(cmp.Or(b.base, b.ringcache)), plain(b.ringcache))
 
-	pair(b.readsAndWrites(t, b.rows.Name+", with room", b.rows, 0.25))
+	pair(b.readsAndWrites(t, b.rows.Name+", free memory", b.rows, 0.25))
 	pair(b.readsAndWrites(t, "random bytes, full", noiseLike(b.rows), 2))
 	pair(b.reads(t, b.rows))
 	pair(b.reads(t, b.pages))

@@ -17,7 +17,7 @@ var (
 		return share(p.Counts[loads]-p.BeforeWatch[loads], p.Counts[reads]-p.BeforeWatch[reads])
 	}}
 	failed     = counting("failed requests", failedRequests)
-	loginsLost = counting("lost logins", lostLogins)
+	loginsLost = counting("lost sessions", lostLogins)
 	locksLost  = counting("locks granted twice", lostLocks)
 	stale      = counting("stale values", staleValues)
 	keysKept   = figure{"keys kept, %", 1, func(p *period) float64 { return share(p.Kept, p.Sampled) }}
@@ -25,7 +25,7 @@ var (
 	cpuEach    = figure{"CPU a request, µs", 0, (*period).microsEach}
 	peerBytes  = figure{"MiB between nodes", 1, func(p *period) float64 { return float64(p.PeerBytes) / (1 << 20) }}
 	resident   = figure{"resident MiB", 0, func(p *period) float64 { return float64(p.Resident >> 20) }}
-	verdicts   = figure{"verdicts of death", 0, func(p *period) float64 { return float64(p.Deaths) }}
+	verdicts   = figure{"failure reports", 0, func(p *period) float64 { return float64(p.Deaths) }}
 	p99        = figure{"p99, ms", 0, func(p *period) float64 { return 1000 * p.P99.Seconds() }}
 )
 
@@ -41,8 +41,8 @@ var costFigures = []figure{cpuEach, peerBytes, failed, p99}
 
 var throughputs = []figure{
 	{"commands answered in the first 15 s, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
-	{"then, worst 5 s over that", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
-	{"last 15 s, over that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
+	{"worst 5 s, times that", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
+	{"last 15 s, times that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
 }
 
 func isThroughput(title string) bool {

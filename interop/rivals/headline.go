@@ -16,7 +16,7 @@ var headlineRows = []struct {
 	figure  figure
 	periods []string
 }{
-	{[2]string{"**Database queries a second** in peace", "**每秒数据库查询数**：平时"}, meanLoads, []string{peaceBefore}},
+	{[2]string{"**Database queries a second** in normal operation", "**每秒数据库查询数**：平时"}, meanLoads, []string{peaceBefore}},
 	{[2]string{"worst 10 s of a rolling restart", "最差的 10 秒：滚动重启"}, peakLoads, []string{"rolling"}},
 	{[2]string{"of a restart in place", "原地重启"}, peakLoads, []string{"in-place"}},
 	{[2]string{"of a drain, to two machines", "缩容到两台机器"}, peakLoads, []string{"drain"}},
@@ -30,10 +30,10 @@ var headlineRows = []struct {
 	{[2]string{"in the silent death", "机器宕机且无响应"}, failed, []string{"silent"}},
 	{[2]string{"**Keys kept** in the rolling restart, %", "**保留的键**，%：滚动重启"}, keysKept, []string{"rolling"}},
 	{[2]string{"in the kill", "进程被强杀"}, keysKept, []string{"kill"}},
-	{[2]string{"**Lost logins**, of 6,000, in restarts, drain and join", "**丢失的登录会话**（共 6,000 个）：重启、缩容和加入"}, loginsLost, planned},
+	{[2]string{"**Lost sessions**, of 6,000, in restarts, drain and join", "**丢失的登录会话**（共 6,000 个）：重启、缩容和加入"}, loginsLost, planned},
 	{[2]string{"in the kill", "进程被强杀"}, loginsLost, []string{"kill"}},
-	{[2]string{"**CPU** a request in peace, µs", "平时每个请求的 **CPU**，微秒"}, cpuEach, []string{peaceBefore}},
-	{[2]string{"**Resident memory** in peace, MiB", "平时的**常驻内存**，MiB"}, resident, []string{peaceBefore}},
+	{[2]string{"**CPU** a request in normal operation, µs", "平时每个请求的 **CPU**，微秒"}, cpuEach, []string{peaceBefore}},
+	{[2]string{"**Resident memory** in normal operation, MiB", "平时的**常驻内存**，MiB"}, resident, []string{peaceBefore}},
 }
 
 // headline is the README's table, from the study "full".

@@ -136,6 +136,7 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
 	flags.IntVar(&s.Workers, "workers", 16, "of an application behind the proxy, and of one with the SDK; 0 leaves both out, as -records does")
 	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
+	flags.BoolVar(&s.Turnover, "turnover", false, "fill only by those reads, and then run the application until its misses add up to the memory")
 	flags.BoolVar(&s.Rewarm, "rewarm", false, "repeat those reads before an event if the cluster is no longer full")
 	flags.IntVar(&s.Bulk, "bulk", 10, "size of a bulk load's keys, in % of the memory")
 	flags.StringVar(&s.Records, "records", "", "directory of files *.rec, whose records are the rows; ring-cache compresses them")
@@ -157,7 +158,8 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 
 	flags.StringVar(&s.Events, "events", "", "none, or a list in order, of "+eventNames())
 	flags.DurationVar(&s.Idle, "idle", 0, "how long the filled cluster is measured without requests, after a pause as long")
-	flags.DurationVar(&s.Peace, "peace", 45*time.Second, "length of the peace before and after all events; 0 leaves it out")
+	flags.DurationVar(&s.Peace, "peace", 45*time.Second, "length of the normal operation before and after all events; 0 leaves it out")
+	flags.BoolVar(&s.SkipAfter, "skip-after", false, "leave out the normal operation after the events")
 	flags.DurationVar(&s.Watch, "watch", 30*time.Second, "how long an event is watched once the cluster has settled")
 	flags.DurationVar(&s.Least, "least", 0, "a quick event is watched until so long after its start")
 	flags.DurationVar(&s.Away, "away", 30*time.Second, "how long a dead machine stays away; 15m is the long watch after a crash")

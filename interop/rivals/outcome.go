@@ -16,33 +16,35 @@ var startFigures = []struct {
 }{
 	{"seconds", func(r *result) float64 { return r.Start.Took.Seconds() }},
 	{"CPU, s", func(r *result) float64 { return r.Start.CPU.Seconds() }},
-	{"verdicts of death", func(r *result) float64 { return float64(r.Start.Deaths) }},
+	{"failure reports", func(r *result) float64 { return float64(r.Start.Deaths) }},
 	{"then idle, millicores", func(r *result) float64 { return 1000 * r.Start.Idle }},
-	{"CPU a request in peace less idle, µs", (*result).microsLessIdle},
+	{"CPU a request beyond idling, µs", (*result).microsLessIdle},
 }
 
 func (o outcome) print(w io.Writer) {
 	fmt.Fprintf(w, "## %s\n\n%s\n", o.name, o.details())
 	if o.name == "full" {
-		fmt.Fprintf(w, "%s\n%s\n", o.goals(), o.headline(english))
+		fmt.Fprintf(w, "%s\n", o.headline(english))
 	}
 }
 
-// details has every period that was run. It leaves out only figures that are 0 in all runs, and no throughput.
+// details has every period that was run. It leaves out only figures that are 0 or 100.0 % in all runs, and no throughput.
 func (o outcome) details() string {
-	text := fmt.Sprintf("Runs of each cluster: %d.\n\n", len(o.runs[o.contenders[0].name]))
+	text := fmt.Sprintf("Study `%s`, commit %s. Applications: %d.\n\n", o.name, o.commits(), len(o.runs[o.contenders[0].name]))
 	text += tableHead([]string{"event", "figure"}, o.titles())
 
 	previous := ""
 	add := func(event, title string, cells []string) {
 		all := strings.Join(cells, "")
-		if all == "" || (strings.Trim(all, "0.") == "" && !isThroughput(title)) {
+		nothing := strings.Trim(all, "0.") == "" && !isThroughput(title)
+		allKept := strings.ReplaceAll(all, "100.0", "") == ""
+		if nothing || allKept {
 			return
 		}
 
 		label := ""
 		if event != previous {
-			label = "**" + event + "**"
+			label = "**" + periodTitle(event) + "**"
 		}
 		previous = event
 		text += tableRow(append([]string{label, title}, cells...))
@@ -60,16 +62,40 @@ func (o outcome) details() string {
 	}
 
 	for _, name := range o.periodNames() {
-		figures := o.figures
-		if name == filling {
-			figures = []figure{cpuEach}
-		}
-		for _, f := range figures {
+		for _, f := range o.figuresOf(name) {
 			add(name, f.title, o.row(f, name))
 		}
 	}
 
 	return text + o.remarks()
+}
+
+func (o outcome) figuresOf(period string) []figure {
+	switch period {
+	case filling:
+		if strings.Contains(o.flags, "-turnover") { // it stores nothing
+			return nil
+		}
+		return []figure{cpuEach}
+	case peaceBefore, peaceAfter: // without an event, these two repeat the mean
+		return slices.DeleteFunc(slices.Clone(o.figures), func(f figure) bool {
+			return f.title == peakLoads.title || f.title == laterMisses.title
+		})
+	}
+
+	return o.figures
+}
+
+// periodTitle is the manual's word for a period. Events keep the names that -events takes.
+func periodTitle(name string) string {
+	switch name {
+	case peaceBefore:
+		return "normal operation"
+	case peaceAfter:
+		return "afterwards"
+	}
+
+	return name
 }
 
 func (o outcome) titles() (titles []string) {
@@ -101,7 +127,7 @@ func (o outcome) remarks() (text string) {
 			for _, remark := range r.Remarks {
 				period, rest, _ := strings.Cut(remark, ": ")
 				gist, _, _ := strings.Cut(rest, ": ")
-				text += fmt.Sprintf("\n- %s, seed %d, %s: %s", who.title, r.Setting.Seed, period, gist)
+				text += fmt.Sprintf("\n- %s, seed %d, %s: %s", who.title, r.Setting.Seed, periodTitle(period), gist)
 			}
 		}
 	}

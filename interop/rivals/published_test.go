@@ -40,7 +40,6 @@ func TestDocsCurrent(t *testing.T) {
 		if s.name == "full" {
 			hold("../../README.md", "comparison", o.headline(english))
 			hold("../../README.zh.md", "comparison", o.headline(chinese))
-			hold(pages+"faults.md", "limits", o.goals())
 			holdPictures(t, o)
 		}
 	}
@@ -83,39 +82,12 @@ func holdPictures(t *testing.T, o outcome) {
 	}
 }
 
-func TestMissedLimitIsPrintedAsSuch(t *testing.T) {
-	o := outcome{runs: map[string][]*result{}}
-	for _, kept := range []int{99, 90, 97} {
-		o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{{Name: "freeze", Sampled: 100, Kept: kept}}})
-	}
-
-	for _, want := range []string{"| 97.0 (90.0–99.0) | 98.0 | **missed** |", "planned events |  |  | **not measured** |"} {
-		if got := o.goals(); !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
-	}
-}
-
-func TestLossInOneRunOfThreeMetALimitOfZero(t *testing.T) {
-	for worst, want := range map[int]string{0: "met", 47: "**missed**"} {
-		o := outcome{runs: map[string][]*result{}}
-		for _, lost := range []int{0, worst, 0} {
-			rolling := &period{Name: "rolling", counted: counted{Counts: map[counter]int{lostLogins: lost}}}
-			o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{rolling}})
-		}
-
-		if cells := o.judge(goal{reading: read(ringcache, loginsLost, "rolling")}); cells[2] != want {
-			t.Errorf("%v, want %s", cells, want)
-		}
-	}
-}
-
 func TestStandstillUnderAFloodWasLeftOut(t *testing.T) {
 	flooded := &period{Name: "overload", Overload: &overloaded{Offered: 2, Answered: []float64{1, 1, 1, 0, 1, 1}}}
 	o := outcome{study: study{contenders: []contender{ringDefault}, figures: overloadFigures}}
 	o.runs = map[string][]*result{ringcache: {{Periods: []*period{flooded}}}}
 
-	if got := o.details(); !strings.Contains(got, "worst 5 s over that | 0.00 |") {
+	if got := o.details(); !strings.Contains(got, "worst 5 s, times that | 0.00 |") {
 		t.Errorf("no worst 5 s in\n%s", got)
 	}
 }

@@ -21,6 +21,8 @@ type result struct {
 	Start   started   `json:"start"`
 	Remarks []string  `json:"remarks,omitempty"`
 	Periods []*period `json:"periods"`
+
+	Turnover map[counter]int `json:"counts_in_turnover,omitempty"`
 }
 
 // period is the fill, a peace, or an event with its watch.

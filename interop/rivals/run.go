@@ -79,6 +79,9 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err := r.fill(ctx); err != nil {
 		return err
 	}
+	if err := r.age(ctx); err != nil {
+		return err
+	}
 	if err := r.measureIdle(ctx); err != nil {
 		return err
 	}
@@ -103,6 +106,9 @@ func (r *run) execute(ctx context.Context) (err error) {
 		}
 	}
 
+	if r.SkipAfter {
+		return nil
+	}
 	return r.live(ctx, peaceAfter, r.Peace)
 }
 

@@ -74,8 +74,10 @@ type setting struct {
 	Settle  time.Duration `json:"settle_ns"`
 	Timeout time.Duration `json:"timeout_ns"`
 
-	Overload time.Duration `json:"overload_ns"`
-	Coarse   bool          `json:"coarse,omitempty"`
+	Overload  time.Duration `json:"overload_ns"`
+	Coarse    bool          `json:"coarse,omitempty"`
+	Turnover  bool          `json:"turnover,omitempty"`
+	SkipAfter bool          `json:"skip_after,omitempty"`
 }
 
 var popularities = []string{"steady", "shifting"}
@@ -170,6 +172,9 @@ func (s setting) String() string {
 	item("Events: %s", strings.ReplaceAll(s.Events, ",", ", "))
 	item("Times: peace %v, watch %v, away %v, freeze %v", s.Peace, s.Watch, s.Away, s.Freeze)
 
+	if s.Turnover {
+		item("The memory has turned over before the first period")
+	}
 	if s.Workers > 0 {
 		item("Beside it: %d requests a second for %d workers behind the proxy, and the same with the SDK", poolRate, s.Workers)
 	}

@@ -23,6 +23,7 @@ type table struct {
 	checker  *checker.Checker
 	tally    *tally
 	old      counter
+	missed   atomic.Int64 // reads, since the start
 
 	sample []atomic.Int32 // the state of every stride-th value
 	stride int
@@ -83,6 +84,7 @@ func (t *table) read(ctx context.Context, client *redis.ClusterClient, number in
 	case checker.Absent:
 		t.tally.add(loads, 1)
 		t.tally.add(misses, 1)
+		t.missed.Add(1)
 		t.watch(number, missed)
 	case checker.Stale, checker.Resurrected:
 		t.tally.note(t.old, key)

@@ -20,6 +20,10 @@ const (
 
 // fill stores the rows at top speed, the hottest last. It leaves out cold ones that neither product could keep.
 func (a *application) fill(ctx context.Context, seeds []string) error {
+	if a.Turnover { // a policy that resists new keys would keep this perfect choice, which no application makes
+		return nil
+	}
+
 	count := a.Rows
 	if a.Records == "" {
 		count = min(count, int(1.5*max(1, a.ValkeyFactor)*float64(a.bytes()))/(a.RowSize+rowOverhead))

@@ -39,7 +39,11 @@ func TestDocsCurrent(t *testing.T) {
 				}
 			}
 
-			if err := Hold(folder+page+".md", name, r.Table().String(), *update); err != nil {
+			table := r.Table()
+			if page != "server" {
+				table.Title += " Commit " + strings.Join(slices.Compact(r.Commits), ", ") + "."
+			}
+			if err := Hold(folder+page+".md", name, table.String(), *update); err != nil {
 				t.Error(err)
 			}
 		}

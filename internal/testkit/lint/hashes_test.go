@@ -26,7 +26,8 @@ func CheckCommitHashes(pages map[string]string) []Fault {
 	var faults []Fault
 	for file, text := range pages {
 		forUsers := strings.HasPrefix(file, "docs/") || strings.HasPrefix(file, "README")
-		if !forUsers || slices.Contains(pagesWithCommits, file) {
+		measured := strings.HasPrefix(file, "docs/performance/") // a figure names the code that it is about
+		if !forUsers || measured || slices.Contains(pagesWithCommits, file) {
 			continue
 		}
 
@@ -42,7 +43,7 @@ func CheckCommitHashes(pages map[string]string) []Fault {
 	return faults
 }
 
-func TestCommitsAreNamedOnlyForUpgrades(t *testing.T) {
+func TestCommitsAreNamedOnlyForUpgradesAndFigures(t *testing.T) {
 	pages, err := LoadMarkdown("../../..")
 	if err != nil || pages[contentsPage] == "" {
 		t.Fatalf("%s was not found: %v", contentsPage, err)
@@ -57,7 +58,7 @@ func TestCommitHashesAreFound(t *testing.T) {
 	for _, tt := range []struct{ name, file, text, want string }{
 		{"as code", contentsPage, "Release `c39995a` lacks it.", "names the commit c39995a"},
 		{"in a table", "README.zh.md", "| 46a1007 | yes |", "names the commit 46a1007"},
-		{"beside a measurement", "docs/performance/server.md", "`46a1007`", "names the commit 46a1007"},
+		{"beside a measurement", "docs/performance/server.md", "`46a1007`", ""},
 		{"on the page about upgrades", pagesWithCommits[0], "`c39995a`", ""},
 		{"in a package's design", "internal/x/DESIGN.md", "`c39995a`", ""},
 		{"node IDs in output", contentsPage, "    acdc5fb5  active\n\n```text\nbcc8b4db\n```\n", ""},
