@@ -346,7 +346,7 @@ type Options struct {
 	SuspicionMult int
 	// HoldDown is how long a silent node then keeps its slots, up to 1 min; default 3 s.
 	HoldDown time.Duration
-	// TakeoverAfter replaces a node or a zone that has been silent this long, and at least for HoldDown,
+	// TakeoverAfter replaces a node or a zone that has been silent this long, and at least 1.5 s beyond HoldDown,
 	// if most members agree; up to 1 min. Default: off. A negative value turns it off under a profile.
 	TakeoverAfter time.Duration
 	// SteadyAfter gives this node weight 0 when it was replaced for silence twice within ten times this long,

@@ -174,8 +174,9 @@ func newClusterDrain() *cobra.Command {
 	return change(&cobra.Command{
 		Use: "drain NODE", SuggestFor: []string{"remove", "rm", "delete", "del-node", "forget", "leave"},
 		Short: "Make a node hand over its slots and exit", Args: cobra.ExactArgs(1), Example: "  ringcache cluster drain 127.0.0.1:7003",
-		Long: `Make a node hand over its slots, leave the cluster and exit, as SIGTERM does. If a
-supervisor would restart it, stop it through the supervisor instead.`,
+		Long: `Make a node hand over its slots, leave the cluster for good and exit. Keep its
+supervisor from restarting it. For a restart, send SIGTERM instead: the node then also
+saves its entries if it has a data directory, and the cluster expects it back.`,
 	}, "DRAIN", "has left the cluster")
 }
 

@@ -8,7 +8,7 @@ func compress(s *stats.Node) []Field {
 		field("ringcache_compress_rules", c.Rules).
 			metric("ringcache_compress_rules", "Rules of compression."),
 		field("ringcache_compress_entries", c.Entries).
-			metric("ringcache_compress_entries", "Entries and copies that are stored compressed."),
+			metric("ringcache_compress_entries", "Entries and replicas that are stored compressed."),
 		field("ringcache_compress_original_bytes", c.OriginalBytes).
 			metric("ringcache_compress_original_bytes", "Size of the compressed values as clients see them."),
 		field("ringcache_compress_stored_bytes", c.StoredBytes).

@@ -331,7 +331,7 @@ func replication(s *stats.Node) []Field {
 		counter("ringcache_replica_resyncs", r.Resyncs).
 			metric("ringcache_replica_resyncs_total", "Slots whose replicas had to begin anew."),
 		counter("ringcache_replica_lost", r.Lost).
-			metric("ringcache_replica_overflowed_changes_total", "Changes for which the queue of a holder had no room. Their keys are refilled."),
+			metric("ringcache_replica_overflowed_changes_total", "Changes that overflowed a replica's queue. Their keys are refilled."),
 		field("ringcache_replica_refill_keys", r.RefillKeys).
 			metric("ringcache_replica_refill_keys", "Keys of this node that the running refills of its replicas have to go through."),
 		field("ringcache_replica_refill_left_keys", r.RefillLeftKeys).
@@ -398,7 +398,7 @@ func cluster(s *stats.Node) []Field {
 		counter("ringcache_handoff_transferred_bytes", h.TransferredBytes).
 			metric("ringcache_handoff_transferred_bytes_total", "Their keys and values."),
 		counter("ringcache_handoff_refused_keys", h.Dropped["no_room"]).
-			metric("ringcache_handoff_refused_keys_total", "Keys taken from previous owners for which there was no room."),
+			metric("ringcache_handoff_refused_keys_total", "Keys taken from previous owners that did not fit."),
 		counter("ringcache_handoff_given_keys", h.GivenKeys).
 			metric("ringcache_handoff_given_keys_total", "Keys handed over to next owners."),
 		counter("ringcache_handoff_given_bytes", h.GivenBytes).metric("ringcache_handoff_given_bytes_total", "Their keys and values."),
