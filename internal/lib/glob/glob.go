@@ -36,6 +36,10 @@ func match[P, S []byte | string](p P, s S, retries *int) bool {
 	for si < len(s) {
 		if pi < len(p) && p[pi] == '*' {
 			pi++
+			if pi == len(p) {
+				return true
+			}
+			si = passTo(p[pi], s, si)
 			star, from = pi, si
 			continue
 		}
@@ -55,13 +59,25 @@ func match[P, S []byte | string](p P, s S, retries *int) bool {
 				return false
 			}
 		}
-		from++
+		from = passTo(p[star], s, from+1)
 		pi, si = star, from
 	}
 	for pi < len(p) && p[pi] == '*' {
 		pi++
 	}
 	return pi == len(p)
+}
+
+// passTo returns the first position from i on at which s may match an element that begins with first.
+func passTo[S []byte | string](first byte, s S, i int) int {
+	if first == '*' || first == '?' || first == '[' || first == '\\' {
+		return i
+	}
+
+	for i < len(s) && s[i] != first {
+		i++
+	}
+	return i
 }
 
 // EndsInStar reports whether the last element of a pattern is a star. Then it matches whatever begins

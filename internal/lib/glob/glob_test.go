@@ -184,6 +184,38 @@ func TestCompiledPatternsMeanTheSame(t *testing.T) {
 	}
 }
 
+func TestAllShortPatternsMeanTheSameBehindAPrefix(t *testing.T) {
+	words := func(alphabet string, longest int) []string {
+		all := []string{""}
+		for i := 0; len(all[i]) < longest; i++ {
+			for _, c := range alphabet {
+				all = append(all, all[i]+string(c))
+			}
+		}
+		return all
+	}
+
+	keys := words("ab*", 4)[1:] // the empty key has rules of its own
+	for _, text := range words(`ab*?[]\`, 4) {
+		p := newPatternOf(text)
+		prefixed := newPatternOf("ab" + text)
+		for _, key := range keys {
+			for _, p := range []*Pattern{p, prefixed} {
+				if want := matchReference(p.Text(), []byte(key)); p.Match([]byte(key)) != want {
+					t.Fatalf("%q matches %q: %v", p.Text(), key, !want)
+				}
+			}
+		}
+	}
+}
+
+func TestALongPrefixWasCompiledForEachScan(t *testing.T) {
+	text := []byte("laravel_database_laravel_cache_users:*")
+	if n := testing.AllocsPerRun(10, func() { New(text) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
 func TestMatchAllocates(t *testing.T) {
 	p, s := []byte("user:*:[a-f0-9]*"), []byte("user:12345:abcdef")
 	if n := testing.AllocsPerRun(100, func() { Match(p, s) }); n != 0 {

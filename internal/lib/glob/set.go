@@ -1,5 +1,7 @@
 package glob
 
+import "bytes"
+
 // longPattern is the length from which a pattern is compiled. A shorter one
 // costs match at most that many steps for each byte of a key.
 const longPattern = 32
@@ -7,6 +9,7 @@ const longPattern = 32
 // Pattern is a glob pattern that is matched against many keys.
 type Pattern struct {
 	text    []byte
+	plain   int        // bytes at the start of text that are compared directly; auto is for the others
 	auto    *automaton // nil for a short pattern, and above MaxPattern
 	retries int        // that are left for all keys together
 }
@@ -14,8 +17,20 @@ type Pattern struct {
 // New compiles a pattern, which it keeps. One above MaxPattern belongs to one goroutine.
 func New(text []byte) Pattern {
 	p := Pattern{text: text, retries: maxRetries}
-	if len(text) > longPattern && len(text) <= MaxPattern {
-		p.auto = compile(text)
+	if len(text) > MaxPattern {
+		return p
+	}
+
+	// Most patterns are a prefix and a star, and each call of SCAN would compile a long one anew. The
+	// last byte of the prefix stays with the rest, because stars treat an empty key differently.
+	prefix := bytes.IndexAny(text, `*?[\`)
+	if prefix < 0 {
+		prefix = len(text)
+	}
+	p.plain = max(prefix-1, 0)
+
+	if rest := text[p.plain:]; len(rest) > longPattern {
+		p.auto = compile(rest)
 	}
 	return p
 }
@@ -25,8 +40,13 @@ func New(text []byte) Pattern {
 // back to the last star, 1,000 bytes of pattern take 65 million steps for a key
 // of 64 KiB.
 func (p *Pattern) Match(s []byte) bool {
+	s, begins := bytes.CutPrefix(s, p.text[:p.plain])
+	if !begins {
+		return false
+	}
+
 	if p.auto == nil || len(s) == 0 {
-		return !p.Exhausted() && match(p.text, s, &p.retries)
+		return !p.Exhausted() && match(p.text[p.plain:], s, &p.retries)
 	}
 	return p.auto.match(s)
 }
