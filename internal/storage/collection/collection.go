@@ -93,12 +93,13 @@ type Collection struct {
 	head    [headBytes]byte
 
 	grown    bool // this round has a write that may fail
-	reshaped bool // it has changed a count, or added or freed a page: the head is out of date
+	reshaped bool // it has added or freed a page: the head is out of date, even if the counts are not
 	removals int  // of this round
 	shrunk   bool // some round has had removals
 	thinned  bool // the unused page numbers have reached a multiple of gapsPerTry
 
 	element Element
+	gotAt   int // where the last Get has found its entry in the packed run or the leaf, or notFound
 	scratch scratch
 }
 

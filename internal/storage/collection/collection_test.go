@@ -70,6 +70,26 @@ func TestAChangeWritesFewPagesWhateverTheSize(t *testing.T) {
 	}
 }
 
+func TestASmallStepInARankingWritesOnlyTwoLeaves(t *testing.T) {
+	m := new(memory)
+	ranked := func(i int, step float64) *Element {
+		return &Element{Member: member(i).Member, Score: float64(i) + step}
+	}
+	m.change(t, SortedSet, func(c *Collection) {
+		for i := range 3000 {
+			c.Put(ranked(i, 0.25))
+		}
+	})
+
+	for i := range 100 {
+		m.written = 0
+		m.change(t, SortedSet, func(c *Collection) { c.Put(ranked(i, 0.5)) })
+		if m.written > 2*leafBytes {
+			t.Fatalf("member %d: pages of %d bytes have changed", i, m.written)
+		}
+	}
+}
+
 func TestRemovalsGivePagesBack(t *testing.T) {
 	const size, left = 10_000, 500
 	m := filled(t, SortedSet, size)

@@ -9,12 +9,13 @@ import "encoding/binary"
 // borrowed from a Collection.
 func (c *Collection) SetDeadline(name []byte, deadline int64) {
 	var e entry
-	if from, _ := c.locate(name, &e); from < 0 {
+	from, _ := c.locate(name, &e)
+	if from == notFound {
 		return
 	}
 	c.scratch.name = append(c.scratch.name[:0], e.value...)
 	e.name, e.value, e.deadline = name, c.scratch.name, shifted(deadline, -c.shift)
-	c.put(&e)
+	c.put(&e, from)
 }
 
 // Timed reports whether fields may have deadlines.

@@ -51,7 +51,7 @@ func (c *Collection) loadPacked(e *entry) bool {
 		return false
 	}
 	if c.kind != List {
-		_, fits := c.putPacked(e)
+		_, fits := c.putPacked(e, notFound)
 		return fits
 	}
 	if !c.staysPacked(1, len(e.value), 0) {

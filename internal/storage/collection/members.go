@@ -12,6 +12,9 @@ const (
 	Updated
 )
 
+// notFound stands for the place of an entry that is missing, or has not been sought.
+const notFound = -1
+
 // locate reads the entry of a name, expired or not, and returns its bytes [from, to) in the packed
 // run or in the leaf of names. from is -1 if there is none.
 func (c *Collection) locate(name []byte, e *entry) (from, to int) {
@@ -41,7 +44,8 @@ func (c *Collection) Has(name []byte) bool {
 // Get returns the element of a name, or nil.
 func (c *Collection) Get(name []byte) *Element {
 	var e entry
-	if from, _ := c.locate(name, &e); from < 0 || c.lapsed(e.deadline) {
+	c.gotAt, _ = c.locate(name, &e)
+	if c.gotAt == notFound || c.lapsed(e.deadline) {
 		return nil
 	}
 	return c.lend(&e)
@@ -57,7 +61,14 @@ func (c *Collection) Put(el *Element) Outcome {
 
 	var e entry
 	c.entryOf(el, &e)
-	return c.put(&e)
+	return c.put(&e, notFound)
+}
+
+// PutBack is Put without a second search. The last call on c must have been a Get of the same name.
+func (c *Collection) PutBack(el *Element) Outcome {
+	var e entry
+	c.entryOf(el, &e)
+	return c.put(&e, c.gotAt)
 }
 
 // entryOf fills a zero entry with an element.
@@ -74,18 +85,19 @@ func (c *Collection) entryOf(el *Element, e *entry) {
 	e.name = el.Member
 }
 
-func (c *Collection) put(e *entry) Outcome {
+// put writes an entry. from is where the last search has found its name, or notFound.
+func (c *Collection) put(e *entry, from int) Outcome {
 	if c.err != nil {
 		return Same
 	}
 	if c.pages == nil {
-		if outcome, fits := c.putPacked(e); fits {
+		if outcome, fits := c.putPacked(e, from); fits {
 			return outcome
 		}
 		c.check(c.spread())
-		return c.put(e)
+		return c.put(e, notFound)
 	}
-	outcome, err := c.putPaged(*e)
+	outcome, err := c.putPaged(*e, from)
 	c.check(err)
 	return outcome
 }
@@ -159,7 +171,7 @@ func (c *Collection) Scan(cursor uint64, count int, visit func(*Element) bool) u
 		leaf := c.names.seekHash(cursor)
 		n := c.names.path[c.names.height].count
 		c.visitRun(leaf, 0, n, visit)
-		cursor, count = c.names.nextHash(), count-n
+		cursor, count = c.names.nextKey(), count-n
 		if cursor == 0 || count <= 0 {
 			return cursor
 		}

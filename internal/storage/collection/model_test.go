@@ -272,6 +272,11 @@ func (m *model) grow() {
 		m.items = slices.Insert(m.items, rank, it)
 		return
 	}
+	if m.kind == SortedSet && !m.ties && len(m.items) > 0 && m.IntN(4) == 0 { // a step that may stay within a leaf
+		i := m.IntN(len(m.items))
+		near := m.items[min(max(i+m.IntN(9)-4, 0), len(m.items)-1)]
+		it = item{member: m.items[i].member, score: near.score + float64(m.IntN(3)-1)/1024}
+	}
 	want := Added
 	if i := m.index(it.member); i >= 0 {
 		want = Updated
@@ -285,7 +290,12 @@ func (m *model) grow() {
 		}
 		m.items = slices.Delete(m.items, i, i+1)
 	}
-	m.expect("Put", m.c.Put(it.element()), want)
+	if m.IntN(2) == 0 {
+		m.expect("Put", m.c.Put(it.element()), want)
+	} else {
+		m.c.Get([]byte(it.member))
+		m.expect("PutBack", m.c.PutBack(it.element()), want)
+	}
 	i, _ := slices.BinarySearchFunc(m.items, it, byScoreAndName)
 	m.items = slices.Insert(m.items, i, it)
 }

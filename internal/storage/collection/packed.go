@@ -154,10 +154,13 @@ func (p *packed) save(home Home) error {
 }
 
 // putPacked is put for the packed form. It reports false, without a change, if e does not fit.
-func (c *Collection) putPacked(e *entry) (Outcome, bool) {
+func (c *Collection) putPacked(e *entry, from int) (Outcome, bool) {
 	p := &c.packed
 	run := p.run()
-	from, found := c.placeInPacked(run, e.name)
+	found := from != notFound
+	if !found {
+		from, found = c.placeInPacked(run, e.name)
+	}
 
 	var old entry
 	to := from
@@ -212,6 +215,13 @@ func (c *Collection) sortIn(e *entry, from, to int) {
 	run := p.run()
 	place := probe{score: decodeScore(e.value), name: e.name}
 
+	if from != to {
+		from, to, ins := c.moved(run, from, to, place.searchBeside(run, from, to), e)
+		p.index.abandon()
+		p.splice(from, to, ins, 0)
+		return
+	}
+
 	// The members of one command tend to come in order, so the search begins with the previous one.
 	at, _ := place.search(run[p.newest:])
 	if at > 0 {
@@ -220,19 +230,19 @@ func (c *Collection) sortIn(e *entry, from, to int) {
 		at, _ = place.search(run[:p.newest])
 	}
 
-	if from == to {
-		p.splice(at, at, c.encode(e), 1)
-		p.newest = at
-		return
-	}
+	p.splice(at, at, c.encode(e), 1)
+	p.newest = at
+}
 
-	// The entries between the two places are written along, so that the move is one change.
+// moved returns the one splice that removes the entry run[from:to] and inserts e at another place. The
+// entries between the two are written along.
+func (c *Collection) moved(run []byte, from, to, at int, e *entry) (begin, end int, ins []byte) {
 	s := &c.scratch
 	if at <= from {
 		s.entry = append(c.encode(e), run[at:from]...)
 	} else {
 		s.entry = c.shape.encode(append(s.entry[:0], run[to:at]...), e)
 	}
-	p.index.abandon()
-	p.splice(min(at, from), max(at, to), s.entry, 0)
+
+	return min(at, from), max(at, to), s.entry
 }

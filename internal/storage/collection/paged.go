@@ -54,7 +54,7 @@ func (c *Collection) openTrees() {
 
 // commit ends a round of writes.
 func (c *Collection) commit() error {
-	if c.reshaped {
+	if c.reshaped || c.names.count != countIn(c.head[8:]) || c.order.count != countIn(c.head[8+treeBytes:]) {
 		c.names.save(c.head[8:])
 		c.order.save(c.head[8+treeBytes:])
 		if err := c.pages.Splice(0, 0, headBytes, c.head[:]); err != nil {
@@ -99,8 +99,13 @@ func (c *Collection) hash(name []byte) (key uint64, tag byte) {
 }
 
 // putPaged is put for the large form.
-func (c *Collection) putPaged(e entry) (Outcome, error) {
-	leaf, from := c.names.seekName(e.name)
+func (c *Collection) putPaged(e entry, from int) (Outcome, error) {
+	var leaf []byte
+	if from == notFound {
+		leaf, from = c.names.seekName(e.name)
+	} else {
+		leaf = c.pages.Page(c.names.path[c.names.height].page)
+	}
 	to, delta, outcome := from, 0, Added
 	var old entry
 	if from >= 0 {
@@ -123,18 +128,16 @@ func (c *Collection) putPaged(e entry) (Outcome, error) {
 	if err := c.names.splice(from, to, c.encode(&e), delta); err != nil || ordered == wasOrdered && (!ordered || score == was) {
 		return outcome, err
 	}
-	if wasOrdered {
-		if err := c.removeOrdered(was, e.name); err != nil {
-			return outcome, err
-		}
-		if err := c.tidy(); err != nil {
-			return outcome, err
-		}
+	switch {
+	case !wasOrdered:
+		return outcome, c.insertOrdered(score, e.name)
+	case ordered:
+		return outcome, c.moveOrdered(was, score, e.name)
 	}
-	if !ordered {
-		return outcome, nil
+	if err := c.removeOrdered(was, e.name); err != nil {
+		return outcome, err
 	}
-	return outcome, c.insertOrdered(score, e.name)
+	return outcome, c.tidy()
 }
 
 // scoreOf returns the place of an element in the order tree, and whether it has one.
@@ -176,10 +179,40 @@ func (c *Collection) insertOrdered(score float64, name []byte) error {
 	return c.order.splice(at, at, c.encode(&e), 1)
 }
 
+// findOrdered returns the leaf of the order tree that has an element, and its bytes [from, to) there.
+func (c *Collection) findOrdered(score float64, name []byte) (leaf []byte, from, to int) {
+	leaf = c.order.seek(&probe{score: score, name: name})
+	from = c.shape.findInLong(leaf, name)
+	return leaf, from, c.shape.skip(leaf, from, 1)
+}
+
 func (c *Collection) removeOrdered(score float64, name []byte) error {
-	leaf := c.order.seek(&probe{score: score, name: name})
-	at, _ := c.shape.find(leaf, name)
-	return c.order.splice(at, c.shape.skip(leaf, at, 1), nil, -1)
+	_, from, to := c.findOrdered(score, name)
+	return c.order.splice(from, to, nil, -1)
+}
+
+// moveOrdered gives an element another place. Within its leaf that takes one write, and changes no count.
+func (c *Collection) moveOrdered(was, score float64, name []byte) error {
+	t := &c.order
+	leaf, from, to := c.findOrdered(was, name)
+
+	if next := t.nextKey(); next == 0 || keyOfScore(score) < next {
+		// A place before the first entry may belong to an earlier leaf.
+		place := probe{score: score, name: name}
+		if at := place.searchBeside(leaf, from, to); at > 0 {
+			e := entry{name: name, value: encodeScore(&c.scratch.score, score)}
+			from, to, ins := c.moved(leaf, from, to, at, &e)
+			return t.splice(from, to, ins, 0)
+		}
+	}
+
+	if err := t.splice(from, to, nil, -1); err != nil {
+		return err
+	}
+	if err := c.tidy(); err != nil {
+		return err
+	}
+	return c.insertOrdered(score, name)
 }
 
 // removePaged removes the entry e, which lies at [from, to) of the leaf that names has sought.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"sort"
 )
 
 // A tree is a B+ tree in which each link knows how many entries lie below it. So an entry is found
@@ -86,8 +87,11 @@ type tree struct {
 
 func (t *tree) open(c *Collection, head []byte, by ordering) {
 	t.c, t.by, t.sparse = c, by, false
-	t.root, t.count, t.height = binary.LittleEndian.Uint32(head), int(binary.LittleEndian.Uint32(head[4:])), int(head[8])
+	t.root, t.count, t.height = binary.LittleEndian.Uint32(head), countIn(head), int(head[8])
 }
+
+// countIn returns the count that a tree has saved.
+func countIn(head []byte) int { return int(binary.LittleEndian.Uint32(head[4:])) }
 
 func (t *tree) save(head []byte) {
 	binary.LittleEndian.PutUint32(head, t.root)
@@ -136,8 +140,8 @@ func (t *tree) seekHash(hash uint64) []byte {
 	return page
 }
 
-// nextHash returns the lowest hash of the leaf after the one that was sought, or 0 if there is none.
-func (t *tree) nextHash() uint64 {
+// nextKey returns the lowest key of the leaf after the one that was sought, or 0 if there is none.
+func (t *tree) nextKey() uint64 {
 	for level := t.height - 1; level >= 0; level-- {
 		s := &t.path[level]
 		if l := links(t.c.pages.Page(s.page)); s.link+1 < l.len() {
@@ -214,6 +218,8 @@ func (p *probe) compare(e *entry) int {
 
 // search returns the place in a sorted run, and how many entries lie before it.
 func (p *probe) search(run []byte) (at, index int) {
+	var tied [leafEntries]int32 // where the entries with the score of p begin
+	ties := 0
 	for p.bound < beforeName && len(run)-at > 2+scoreBytes { // short names with a lower score are passed quickly
 		size := int(run[at])
 		from := at + size + 2
@@ -221,11 +227,25 @@ func (p *probe) search(run []byte) (at, index int) {
 			break
 		}
 		n := int(run[from-1]) >> valueShift
-		if scoreOfWord(binary.LittleEndian.Uint64(run[from:]), n) >= p.score {
-			break
+		if score := scoreOfWord(binary.LittleEndian.Uint64(run[from:]), n); score >= p.score {
+			if score > p.score || p.bound != atElement || ties == len(tied) {
+				break
+			}
+			tied[ties] = int32(at)
+			ties++
 		}
 		at, index = from+n, index+1
 	}
+
+	// In a ranking by counts most members share their score, and comparing names costs more than passing them.
+	before := sort.Search(ties, func(i int) bool {
+		e := run[tied[i]:]
+		return string(e[1:1+e[0]]) >= string(p.name)
+	})
+	if before < ties {
+		return int(tied[before]), index - (ties - before)
+	}
+
 	var e entry
 	for ; at < len(run); index++ {
 		end := shapes[SortedSet].read(run, at, &e)
@@ -235,6 +255,19 @@ func (p *probe) search(run []byte) (at, index int) {
 		at = end
 	}
 	return at, index
+}
+
+// searchBeside is search for the new place of the entry run[from:to]. It looks only at one side of that.
+func (p *probe) searchBeside(run []byte, from, to int) int {
+	var old entry
+	shapes[SortedSet].read(run, from, &old)
+	if p.score < decodeScore(old.value) {
+		at, _ := p.search(run[:from])
+		return at
+	}
+
+	at, _ := p.search(run[to:])
+	return to + at
 }
 
 // seek returns the leaf that has a place.

@@ -11,7 +11,6 @@ import (
 func (t *tree) splice(from, to int, ins []byte, delta int) (err error) {
 	pages := t.c.pages
 	t.count += delta
-	t.c.reshaped = t.c.reshaped || delta != 0
 	if t.root == 0 {
 		if t.by == byHash {
 			ins = append(append(t.c.scratch.page[:0], ins...), 0, 0, t.tag)

@@ -121,7 +121,7 @@ func (c *Collection) sweepNames(rank, n int) error {
 
 	for hash := uint64(0); n > 0; {
 		leaf := t.seekHash(hash)
-		hash = t.nextHash()
+		hash = t.nextKey()
 
 		rest, removed := t.without(leaf, &first, &last)
 		if removed == 0 {
@@ -187,7 +187,6 @@ func (t *tree) replaceLeaf(rest []byte, removed int) error {
 	}
 
 	t.count -= removed
-	t.c.reshaped = true
 	if err := t.recount(-removed); err != nil {
 		return err
 	}

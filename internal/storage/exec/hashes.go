@@ -125,12 +125,12 @@ func hsetNX(c *Call) {
 	}
 }
 
-// setField stores the field that the command names, and reports false when it has answered.
+// setField stores the field that the command names, right after its Get, and reports false when it has answered.
 func (c *Call) setField(v *view, value []byte, deadline int64, op engine.Operation) bool {
 	if !c.elementsFit(v.key, c.Args[2], value) {
 		return false
 	}
-	v.Put(&collection.Element{Member: c.Args[2], Value: value, Deadline: deadline})
+	v.PutBack(&collection.Element{Member: c.Args[2], Value: value, Deadline: deadline})
 	return c.save(v, op)
 }
 

@@ -132,7 +132,7 @@ func (o *addOptions) increment(c *Call, v *view, by, member []byte) {
 	case math.IsNaN(score):
 		c.W.Error(errScoreNaN)
 	default:
-		v.Put(&collection.Element{Member: member, Score: score})
+		v.PutBack(&collection.Element{Member: member, Score: score})
 		if c.save(v, opZIncr) {
 			writeScore(c.W, score)
 		}
