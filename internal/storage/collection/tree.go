@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
-	"sort"
 )
 
 // A tree is a B+ tree in which each link knows how many entries lie below it. So an entry is found
@@ -197,71 +196,72 @@ func keyOfScore(score float64) uint64 {
 	return bits | 1<<63
 }
 
-// compare is negative if e lies before the place, and 0 if it is the element there.
-func (p *probe) compare(e *entry) int {
+// compare is negative if the entry at run[at:] lies before the place, and 0 if it is the element there. It
+// also returns where the entry ends. A score has no deadline, and one byte for its length.
+func (p *probe) compare(run []byte, at int) (order, end int) {
+	n, from := number(run, at)
+	value := from + n + 1
+	size := int(run[value-1] >> valueShift)
+	end = value + size
+
 	switch p.bound {
 	case beforeName:
-		return cmp.Or(bytes.Compare(e.name, p.name), 1)
+		return cmp.Or(bytes.Compare(run[from:from+n], p.name), 1), end
 	case afterName:
-		return cmp.Or(bytes.Compare(e.name, p.name), -1)
+		return cmp.Or(bytes.Compare(run[from:from+n], p.name), -1), end
 	}
-	switch score := decodeScore(e.value); {
+
+	var score float64
+	if value+scoreBytes <= len(run) {
+		score = scoreOfWord(binary.LittleEndian.Uint64(run[value:value+scoreBytes]), size)
+	} else {
+		score = decodeScore(run[value:end])
+	}
+
+	switch {
 	case score < p.score:
-		return -1
+		return -1, end
 	case score > p.score, p.bound == beforeScore:
-		return 1
+		return 1, end
 	case p.bound == afterScore:
-		return -1
+		return -1, end
 	}
-	return bytes.Compare(e.name, p.name)
+	return bytes.Compare(run[from:from+n], p.name), end
 }
 
-// search returns the place in a sorted run, and how many entries lie before it.
+// search returns the place in a sorted run, and how many entries lie before it. Passing an entry costs a
+// fraction of comparing it, so it hops until it has gone too far, and then halves the hop.
 func (p *probe) search(run []byte) (at, index int) {
-	var tied [leafEntries]int32 // where the entries with the score of p begin
-	ties := 0
-	for p.bound < beforeName && len(run)-at > 2+scoreBytes { // short names with a lower score are passed quickly
-		size := int(run[at])
-		from := at + size + 2
-		if size >= 0x80 || len(run)-from < scoreBytes {
-			break
+	longest := 8
+	if p.bound >= beforeName { // names are in no order if the scores differ, and the first match counts
+		longest = 1
+	}
+
+	for hop := longest; hop > 0 && at < len(run); {
+		last := at
+		for i := 1; i < hop && last < len(run); i++ {
+			n, from := number(run, last)
+			last = from + n + 1 + int(run[from+n]>>valueShift)
 		}
-		n := int(run[from-1]) >> valueShift
-		if score := scoreOfWord(binary.LittleEndian.Uint64(run[from:]), n); score >= p.score {
-			if score > p.score || p.bound != atElement || ties == len(tied) {
-				break
+
+		if last < len(run) {
+			if order, end := p.compare(run, last); order < 0 {
+				at = end
+				index += hop
+				if hop == longest {
+					continue
+				}
 			}
-			tied[ties] = int32(at)
-			ties++
 		}
-		at, index = from+n, index+1
+		hop /= 2
 	}
 
-	// In a ranking by counts most members share their score, and comparing names costs more than passing them.
-	before := sort.Search(ties, func(i int) bool {
-		e := run[tied[i]:]
-		return string(e[1:1+e[0]]) >= string(p.name)
-	})
-	if before < ties {
-		return int(tied[before]), index - (ties - before)
-	}
-
-	var e entry
-	for ; at < len(run); index++ {
-		end := shapes[SortedSet].read(run, at, &e)
-		if p.compare(&e) >= 0 {
-			break
-		}
-		at = end
-	}
 	return at, index
 }
 
 // searchBeside is search for the new place of the entry run[from:to]. It looks only at one side of that.
 func (p *probe) searchBeside(run []byte, from, to int) int {
-	var old entry
-	shapes[SortedSet].read(run, from, &old)
-	if p.score < decodeScore(old.value) {
+	if order, _ := p.compare(run, from); order > 0 {
 		at, _ := p.search(run[:from])
 		return at
 	}
@@ -302,9 +302,8 @@ func (t *tree) beginsBefore(level int, page uint32, p *probe) bool {
 	for ; level < t.height; level++ {
 		page = links(t.c.pages.Page(page)).page(0)
 	}
-	var e entry
-	t.c.shape.read(t.c.pages.Page(page), 0, &e)
-	return p.compare(&e) <= 0
+	order, _ := p.compare(t.c.pages.Page(page), 0)
+	return order <= 0
 }
 
 // rankOf counts the entries before a place.

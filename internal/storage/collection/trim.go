@@ -159,7 +159,9 @@ func (t *tree) without(leaf []byte, first, last *probe) (rest []byte, removed in
 		score := decodeScore(e.value)
 		inside := score > first.score && score < last.score
 		if score == first.score || score == last.score {
-			inside = first.compare(&e) >= 0 && last.compare(&e) <= 0
+			toFirst, _ := first.compare(leaf, at)
+			toLast, _ := last.compare(leaf, at)
+			inside = toFirst >= 0 && toLast <= 0
 		}
 
 		if !inside {
