@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -64,6 +65,14 @@ type curveCounts struct {
 	extra        [curveSizes]float64 // misses of each model beyond the engine's, scaled to all keys
 }
 
+// modelBasis is all that the policy and the sizes of the models depend on.
+type modelBasis struct {
+	policy         *policy
+	limit, allowed int64
+	fill           float64
+	below          uint64
+}
+
 // curveState is the sample of an engine.
 type curveState struct {
 	// Hashes below these are sampled. readsBelow is 0 or writesBelow. Both change under mu.
@@ -72,6 +81,7 @@ type curveState struct {
 
 	mu        sync.Mutex    // the last lock to be taken but for that of rank.Returns
 	sample    *curve.Sample // nil until the first write
+	basis     modelBasis    // to which its models were last fitted
 	mostUsed  int64         // the most memory that the engine has used since that began
 	credit    int64         // requests that may still be sampled
 	credited  int64         // when credit was last given
@@ -96,7 +106,9 @@ func (e *Engine) openCurve() {
 
 // setThreshold samples the hashes below a number. mu is held.
 func (c *curveState) setThreshold(e *Engine, below uint64) {
-	c.writesBelow.Store(below)
+	if c.writesBelow.Load() != below { // every write reads it, and a store takes it from all processors' caches
+		c.writesBelow.Store(below)
+	}
 	if e.used.Load() < e.allowed()/curveRestShare {
 		below = 0
 	}
@@ -182,6 +194,7 @@ func (c *curveState) admit(e *Engine, h uint64, now int64) bool {
 	if c.sample == nil || c.sample.Outlived(now) || c.oversized(e) {
 		c.sample = curve.New(now)
 		c.mostUsed = 0
+		c.basis = modelBasis{}
 	}
 	if now > c.credited {
 		c.credit = min(c.credit+min(now-c.credited, curvePeriod)*curveRate/1000, curveBurst)
@@ -198,21 +211,27 @@ func (c *curveState) admit(e *Engine, h uint64, now int64) bool {
 		c.sample.KeepBelow(below)
 	}
 	c.setThreshold(e, below)
-	fill, limit := c.fill, e.limit.Load()
-	if fill == 0 {
-		fill = usualFill
-	}
-	p := e.policy.Load()
-	c.sample.Policy = curve.Policy{Evicts: p.evicts || p.volatile, Probes: p.probes, Verdict: p.verdict}
-	beside := float64(limit - e.allowed()) // the process needs it under any limit
-	for i, factor := range CurveFactors() {
-		room := max(factor*float64(limit)-beside, factor*float64(limit)/2)
-		if i == curveOwn {
-			room = float64(limit) - beside
-		}
-		c.sample.SetRoom(i, int64(min(room*fill*c.share(), unlimited)))
+	if basis := (modelBasis{e.policy.Load(), e.limit.Load(), e.allowed(), cmp.Or(c.fill, usualFill), below}); basis != c.basis {
+		c.basis = basis
+		c.fitModels()
 	}
 	return h < below
+}
+
+// fitModels gives the models the policy and the sizes that follow from their basis.
+func (c *curveState) fitModels() {
+	b := &c.basis
+	c.sample.Policy = curve.Policy{Evicts: b.policy.evicts || b.policy.volatile, Probes: b.policy.probes, Verdict: b.policy.verdict}
+
+	limit := float64(b.limit)
+	beside := float64(b.limit - b.allowed) // the process needs it under any limit
+	for i, factor := range CurveFactors() {
+		room := max(factor*limit-beside, factor*limit/2)
+		if i == curveOwn {
+			room = limit - beside
+		}
+		c.sample.SetRoom(i, int64(min(room*b.fill*c.share(), unlimited)))
+	}
 }
 
 // mostKeys bounds the sample, which reaches its full size when half of the memory has been in use.
