@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all="commands crowds memory production eviction hitratio sdk rules embed proxy grace grace-full"
+all="calm commands crowds memory production eviction hitratio sdk rules embed proxy grace grace-full"
 
 VALKEY=${VALKEY:-$(scripts/valkey.sh)}
 REDIS=${REDIS:-redis-server}
@@ -40,6 +40,7 @@ measure() {
 
 for name in ${@:-$all}; do
     case $name in
+    calm) make build && measure server go run -C bench ./calm -valkey "$VALKEY" ;;
     commands) measure server make bench-commands ARGS='-worst 50' ;;
     crowds) measure server make bench-crowds ;;
     memory) measure server make bench-memory ARGS='-shapes 24+64 -settle 3s' ;;

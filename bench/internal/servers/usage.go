@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -13,10 +12,17 @@ import (
 
 // CPUTime is what the threads of a process have run, in system calls too. Threads
 // that have ended are missing, so a server must not end any while it is measured.
-func CPUTime(pid int) (sum time.Duration, err error) {
+func CPUTime(pid int) (time.Duration, error) {
+	sum, _, err := Scheduled(pid)
+
+	return sum, err
+}
+
+// Scheduled is CPUTime, and how often one of the threads was put on a processor.
+func Scheduled(pid int) (sum time.Duration, switches int64, err error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	if err != nil || len(files) == 0 {
-		return 0, fmt.Errorf("no scheduler statistics of process %d: it has ended, or the kernel keeps none", pid)
+		return 0, 0, fmt.Errorf("no scheduler statistics of process %d: it has ended, or the kernel keeps none", pid)
 	}
 	for _, name := range files {
 		b, err := os.ReadFile(name)
@@ -24,16 +30,16 @@ func CPUTime(pid int) (sum time.Duration, err error) {
 			continue
 		}
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
-		first, _, _ := strings.Cut(string(b), " ")
-		ns, err := strconv.ParseInt(first, 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("%s: %w", name, err)
+		var ns, waited, runs int64
+		if _, err := fmt.Sscan(string(b), &ns, &waited, &runs); err != nil {
+			return 0, 0, fmt.Errorf("%s: %w", name, err)
 		}
 		sum += time.Duration(ns)
+		switches += runs
 	}
-	return sum, nil
+	return sum, switches, nil
 }
 
 // Resident returns the bytes of a process that are in memory.
