@@ -3,7 +3,6 @@ package poller
 import (
 	"encoding/binary"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"syscall"
@@ -17,8 +16,11 @@ import (
 const WakeToken = -1
 
 // maxInterruptions is after how many interrupted waits in a row a loop counts as idle and gives up
-// its processor. The runtime interrupts every 10 ms.
+// its processor.
 const maxInterruptions = 3
+
+// interruptEvery is after how many ms the runtime interrupts a goroutine at the earliest.
+const interruptEvery = 10
 
 // Poller waits for the descriptors of a loop.
 //
@@ -35,6 +37,7 @@ type Poller struct {
 	hold       bool
 	delay      int64 // ns that it waits for a batch
 	idle       int   // interrupted waits in a row
+	yielded    bool  // see yield
 	wakes      int   // while idle, since
 	since      time.Time
 	events     [MaxBatch]unix.EpollEvent
@@ -149,6 +152,9 @@ func (p *Poller) Wait(timeout, least int) ([]unix.EpollEvent, error) {
 	}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])),
 		uintptr(len(p.events)), uintptr(raw), 0, 0)
+	if errno == unix.EINTR {
+		p.yield()
+	}
 	if errno == 0 && n == 0 && raw != timeout {
 		n, errno = p.waitReleased(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])),
 			uintptr(len(p.events)), uintptr(timeout), 0, 0)
@@ -164,10 +170,11 @@ func (p *Poller) holds() bool { return p.hold && p.idle < maxInterruptions }
 
 // woke takes the outcome of a wait that gave n events.
 func (p *Poller) woke(n int, errno syscall.Errno) error {
+	p.yielded = p.yielded && n == 0
+
 	switch {
 	case errno == unix.EINTR:
 		p.idle++
-		runtime.Gosched()
 	case errno != 0:
 		return errno
 	case n > 0 && (p.idle < maxInterruptions || p.busyAgain()):

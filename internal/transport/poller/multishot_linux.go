@@ -257,6 +257,10 @@ func (m *Multishot) enter(timeout, least int, gather uint32, raw bool) (errno sy
 		queued := uintptr(*m.sqTail - *m.sqHead)
 		if raw {
 			_, _, errno = syscall.RawSyscall6(unix.SYS_IO_URING_ENTER, uintptr(m.fd), queued, uintptr(least), flags, arg, size)
+			// A call that has submitted something does not say why it ends without a result. Only a short timeout does so often.
+			if errno == unix.EINTR || (errno == 0 && *m.cqHead == *m.cqTail && (timeout < 0 || timeout >= interruptEvery)) {
+				m.poller.yield()
+			}
 		} else {
 			_, errno = m.poller.waitReleased(unix.SYS_IO_URING_ENTER, uintptr(m.fd), queued, uintptr(least), flags, arg, size)
 		}
