@@ -18,6 +18,10 @@ import (
 // streamAfter is how many small reads in a row make a connection streamed.
 const streamAfter = 16
 
+// largeRequest is from how many bytes on the socket itself is read. They would take too many of the ring's
+// buffers, and copying them out of those costs more than the system calls.
+const largeRequest = 3 * poller.BufferSize
+
 type streamState uint8
 
 const (
@@ -61,7 +65,7 @@ func (c *loopConn) tag() uint64 {
 func (c *loopConn) countRead(n int) {
 	st := &c.l.streams
 	c.stream.smallReads++
-	if n >= poller.BufferSize {
+	if n >= largeRequest {
 		c.stream.smallReads = 0
 	}
 	if st.after > 0 && c.stream.smallReads >= st.after && c.stream.state == polled && len(st.starting) < maxBatch {
@@ -142,18 +146,7 @@ func (l *loop) streamed(r poller.Received) {
 	case !open || r.N <= 0:
 		st.ring.Provide(id)
 	default:
-		at := uint8(id + 1)
-		st.pieces[at] = piece{to: uint16(r.N)}
-		if c.stream.first == 0 {
-			c.stream.first = at
-			st.unread = append(st.unread, c)
-		} else {
-			st.pieces[c.stream.last].next = at
-		}
-		c.stream.last = at
-		if r.N == poller.BufferSize {
-			c.stopStream()
-		}
+		c.addPiece(id, int(r.N))
 	}
 	if !r.Last() {
 		return
@@ -162,6 +155,24 @@ func (l *loop) streamed(r poller.Received) {
 	if open {
 		c.stream.state = stopping
 		st.ended = append(st.ended, c)
+	}
+}
+
+// addPiece takes a buffer into which n bytes were received.
+func (c *loopConn) addPiece(id uint16, n int) {
+	st := &c.l.streams
+	at := uint8(id + 1)
+	st.pieces[at] = piece{to: uint16(n)}
+	if c.stream.first == 0 {
+		c.stream.first = at
+		st.unread = append(st.unread, c)
+	} else {
+		st.pieces[c.stream.last].next = at
+	}
+	c.stream.last = at
+
+	if n == poller.BufferSize && c.hasUnread(largeRequest) {
+		c.stopStream()
 	}
 }
 
@@ -190,6 +201,16 @@ func (l *loop) handleStreams() {
 func (st *streams) hasUnread() bool {
 	st.unread = slices.DeleteFunc(st.unread, func(c *loopConn) bool { return c.stream.first == 0 })
 	return slices.ContainsFunc(st.unread, (*loopConn).readable)
+}
+
+// hasUnread tells whether so many bytes of the connection wait in the ring's buffers.
+func (c *loopConn) hasUnread(bytes int) bool {
+	pieces := &c.l.streams.pieces
+	for at := c.stream.first; at != 0 && bytes > 0; at = pieces[at].next {
+		bytes -= int(pieces[at].to - pieces[at].from)
+	}
+
+	return bytes <= 0
 }
 
 // readStream moves unread bytes to buf.

@@ -122,3 +122,20 @@ func TestPausedSessionsThatHoldAllBuffersStopNobody(t *testing.T) {
 	close(node.release)
 	clients.Wait()
 }
+
+// Each move to epoll and back costs system calls, and so does each request in between.
+func TestValueOfFiveKilobytesEndedItsStream(t *testing.T) {
+	for size, want := range map[int]streamState{5000: streaming, 3 * poller.BufferSize: stopping} {
+		l := new(loop)
+		c := &loopConn{l: l, stream: stream{state: streaming}}
+
+		for id := uint16(0); size > 0; id++ {
+			c.addPiece(id, min(size, poller.BufferSize))
+			size -= poller.BufferSize
+		}
+
+		if c.stream.state != want {
+			t.Errorf("the stream is in state %d, want %d", c.stream.state, want)
+		}
+	}
+}
