@@ -140,8 +140,8 @@ func (n *Node) Attend() {
 }
 
 // RunErrands implements server.Errands.
-func (n *Node) RunErrands(mayPutOff bool) (again bool) {
-	return n.copies.sends() && n.copies.streams.RunErrands(mayPutOff, n.long.Load() > 0)
+func (n *Node) RunErrands(mayPutOff bool, reply func()) (again bool) {
+	return n.copies.sends() && n.copies.streams.RunErrands(mayPutOff, n.long.Load() > 0, reply)
 }
 
 func (c *copies) sends() bool { return c.streams != nil && c.n.o.Replicas > 0 }

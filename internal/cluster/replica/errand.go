@@ -11,7 +11,7 @@ import (
 // loop posts their changes itself. It leaves to the goroutines whatever is large, may block or needs an answer.
 
 const (
-	// errandAfter is gatherFor for a loop, which comes by at no set time but within a millisecond.
+	// errandAfter is the least time between two posts. It is gatherFor for a loop, which comes by at no set time but within a millisecond.
 	errandAfter = gatherFor * 3 / 4
 	// errandKeys and errandBytes bound what a loop sends to one receiver.
 	errandKeys  = 32
@@ -22,16 +22,16 @@ const (
 type errand struct {
 	attended atomic.Bool
 
-	mu    sync.Mutex // a server with several listeners has such a loop for each
-	since time.Time  // when it first saw the changes that are gathering
+	mu     sync.Mutex // a server with several listeners has such a loop for each
+	posted time.Time  // when it last sent changes
 }
 
 // Attend implements server.Errands.
 func (s *Streams) Attend() { s.errand.attended.Store(true) }
 
 // RunErrands implements server.Errands. longHold says that a shard may be locked for long.
-func (s *Streams) RunErrands(mayPutOff, longHold bool) (again bool) {
-	if mayPutOff && !longHold && s.gathering.Load() && s.postGathered() {
+func (s *Streams) RunErrands(mayPutOff, longHold bool, reply func()) (again bool) {
+	if mayPutOff && !longHold && s.gathering.Load() && s.postGathered(reply) {
 		return true
 	}
 
@@ -45,20 +45,19 @@ func (s *Streams) RunErrands(mayPutOff, longHold bool) (again bool) {
 }
 
 // postGathered sends the changes that have gathered, or reports that it is too early for that.
-func (s *Streams) postGathered() (early bool) {
+func (s *Streams) postGathered(reply func()) (early bool) {
 	e := &s.errand
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
+	// A change that comes alone leaves at once: the loop would wake up for it, and most likely have no other by then.
 	now := time.Now()
-	if e.since.IsZero() {
-		e.since = now
-	}
-	if now.Sub(e.since) < errandAfter {
+	if now.Sub(e.posted) < errandAfter {
 		return true
 	}
 
-	e.since = time.Time{}
+	reply()
+	e.posted = now
 	s.gathering.Store(false)
 	s.drainFresh()
 	for _, t := range s.plan.Load().receivers {

@@ -9,5 +9,6 @@ type Errands interface {
 	// Attend precedes commands, and promises a call of RunErrands.
 	Attend()
 	// RunErrands follows them. With mayPutOff, it can return true to be called again within a millisecond.
-	RunErrands(mayPutOff bool) (again bool)
+	// It calls reply before it does any work, so that no client waits for that.
+	RunErrands(mayPutOff bool, reply func()) (again bool)
 }

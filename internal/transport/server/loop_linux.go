@@ -112,6 +112,7 @@ func (l *loop) run() {
 		defer poller.ExactSleep()()
 	}
 	relay := l.srv.o.Relay
+	l.errand.reply = l.flush
 	for {
 		l.fitPool()
 		events, err := l.wait()

@@ -4,6 +4,7 @@ package server
 type errandState struct {
 	attending bool
 	putOff    bool
+	reply     func() // loop.flush, made once
 }
 
 // servesAlone tells whether all other loops rest. A loop that shares its thread wakes goroutines cheaply anyway.
@@ -21,6 +22,6 @@ func (l *loop) attend() {
 // runErrands ends an iteration. last says that no other follows.
 func (l *loop) runErrands(last bool) {
 	if l.errand.attending || l.errand.putOff {
-		l.errand.putOff = l.srv.errands.RunErrands(l.errand.attending && !last)
+		l.errand.putOff = l.srv.errands.RunErrands(l.errand.attending && !last, l.errand.reply)
 	}
 }
