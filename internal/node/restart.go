@@ -182,12 +182,15 @@ func (c *copies) flushCopies() {
 		return
 	}
 	c.n.barrier.Close() // no slot is opened any more
-	var births map[uint16]int64
-	stop := func() {
-		c.n.barrier.With(func(b *handoff.Barrier) { births = b.Sealable() })
+	stop := func() (births map[uint16]int64) {
+		if !c.n.twins.Linked() { // a slot that a twin has aged is in doubt without its history saying so
+			c.n.barrier.With(func(b *handoff.Barrier) { births = b.Sealable() })
+		}
 		for slot := range uint16(ring.Slots) {
 			c.n.eng.SetServing(slot, false)
 		}
+
+		return births
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), flushCopiesWait)
 	defer cancel()
@@ -196,10 +199,6 @@ func (c *copies) flushCopies() {
 	c.streams.CaughtUp(serving) // a slow receiver must not keep the slots unserved
 	if !c.streams.Flush(ctx, stop) {
 		c.n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())
-		return
-	}
-	if !c.n.twins.Linked() { // a slot that a twin has aged is in doubt without its history saying so
-		c.streams.Seal(ctx, births)
 	}
 }
 

@@ -5,17 +5,34 @@ import (
 	"encoding/binary"
 )
 
-// Seal follows a Flush that has succeeded. It tells the receivers that their copies of some slots lack no change,
-// and waits until they have heard. births has the time before which no entry of each slot was written.
-func (s *Streams) Seal(ctx context.Context, births map[uint16]int64) {
-	targets := s.all()
-	if len(targets) == 0 {
-		return
-	}
-	for _, t := range targets {
-		t.queueSeals(births)
-	}
-	s.await(ctx, allReached)
+// Flush is for a process that ends and comes back. It calls stop, after which no entry may change, and waits until
+// the receivers have every change and know so; false if ctx is done before. Later Plans do nothing.
+//
+// stop returns the slots that may be sealed, each with the time before which none of its entries was written.
+func (s *Streams) Flush(ctx context.Context, stop func() (births map[uint16]int64)) bool {
+	// Before stop: a Plan would end the copies of slots that are not served.
+	s.mu.Lock()
+	s.final.Store(true)
+	idle := s.feeds.Load() == nil
+	s.mu.Unlock()
+
+	births := stop()
+	s.drainAll()
+
+	// Each receiver gets its seals as soon as it has caught up, so that a dead one costs only its own slots.
+	sealed := map[*target]bool{}
+
+	return idle || s.await(ctx, func(goals map[*target]uint64) bool {
+		for t, goal := range goals {
+			if !sealed[t] && t.reached(goal) != nil {
+				sealed[t] = true
+				t.queueSeals(births)
+				goals[t] = t.hurry()
+			}
+		}
+
+		return len(sealed) == len(goals) && allReached(goals)
+	})
 }
 
 func (t *target) queueSeals(births map[uint16]int64) {

@@ -28,10 +28,9 @@ func TestSealsGoOnlyToWhoTakesThem(t *testing.T) {
 				return nil, nil
 			})
 			age := s.from.Now() - born
-			if !s.streams.Flush(t.Context(), func() {}) {
+			if !s.streams.Flush(t.Context(), func() map[uint16]int64 { return map[uint16]int64{3: born, 4: born} }) {
 				t.Fatal("the copies are not complete")
 			}
-			s.streams.Seal(t.Context(), map[uint16]int64{3: born, 4: born})
 			switch {
 			case older && len(ages) > 0:
 				t.Errorf("an earlier release is sent the seals %v", ages)

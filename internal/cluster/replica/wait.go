@@ -36,20 +36,6 @@ func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, st
 	return arrived, stored
 }
 
-// Flush is for a process that ends and comes back. It calls stop, after which no entry may
-// change, and waits until the receivers have every change; false if ctx is done before.
-// Later Plans do nothing.
-func (s *Streams) Flush(ctx context.Context, stop func()) bool {
-	// Before stop: a Plan would end the copies of slots that are not served.
-	s.mu.Lock()
-	s.final.Store(true)
-	idle := s.feeds.Load() == nil
-	s.mu.Unlock()
-	stop()
-	s.drainAll()
-	return idle || s.await(ctx, allReached)
-}
-
 func allReached(goals map[*target]uint64) bool {
 	for t, goal := range goals {
 		if t.reached(goal) == nil {
