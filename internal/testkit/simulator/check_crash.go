@@ -248,8 +248,9 @@ func (w *world) missedByEdit(k *key, c *change) bool {
 	return false
 }
 
-// copiedBy returns when a change has reached copies that are in place. It may wait for the batch before its own.
-func (c *change) copiedBy() time.Time { return c.to.Add(copiesLag + 2*c.lag) }
+// copiedBy returns when a change has reached copies that are in place. A lag holds up each write to the connection,
+// and three may come before its own: posted batches, the batch whose answer the sender awaits, and a heartbeat.
+func (c *change) copiedBy() time.Time { return c.to.Add(copiesLag + 4*c.lag) }
 
 // excuseExit is excuseAge for the crashes of a site.
 func (w *world) excuseExit(c *change, read *call) excuse {

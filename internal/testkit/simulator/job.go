@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -16,8 +17,8 @@ func (w *world) job(a Act) bool {
 
 	var tags []string
 	for _, k := range w.keys {
-		tag := "{" + k.name + "}"
-		if entry.node.Serving(k.slot) && ring.SlotString(tag) == k.slot {
+		tag := "{" + string(ring.HashTag([]byte(k.name))) + "}"
+		if entry.node.Serving(k.slot) && !slices.Contains(tags, tag) {
 			tags = append(tags, tag)
 		}
 	}

@@ -61,8 +61,10 @@ func runScripts(t *testing.T, paths []string) {
 			if s[0].Options["compress"] != "" && r.Counts[compressedEntries] == 0 {
 				t.Error("the script has compressed nothing")
 			}
-			if slices.ContainsFunc(s, func(a Act) bool { return a.Verb == "trip" }) && r.Counts["act trip"] == 0 {
-				t.Error("no giver was tripped")
+			for _, a := range s { // these have conditions of their own, and a script would pass without them
+				if slices.Contains([]string{"job", "trip", "swamp", "strand", "outrun", "blip", "relapse"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
+					t.Errorf("%s did nothing", a)
+				}
 			}
 			for _, f := range r.Findings {
 				t.Error(f)
@@ -84,7 +86,7 @@ func TestKnownScripts(t *testing.T) {
 
 	for _, path := range scriptsIn(t, "testdata/known", 1) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
-			_, row, listed := strings.Cut(string(design), "("+filepath.ToSlash(path)+") | `")
+			_, row, listed := strings.Cut(string(design), "("+filepath.ToSlash(path)+") | ")
 			if !listed {
 				t.Fatal("DESIGN.md has no row for it under Known scripts")
 			}
@@ -92,11 +94,11 @@ func TestKnownScripts(t *testing.T) {
 				return
 			}
 
-			kind, _, _ := strings.Cut(row, "`")
+			kinds, _, _ := strings.Cut(row, " |")
 			r := Run(t, load(t, path), traceTo())
 			t.Logf("findings: %v", r.Findings)
-			if slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Kind != kind }) {
-				t.Errorf("only findings of kind %q are known", kind)
+			if slices.ContainsFunc(r.Findings, func(f Finding) bool { return !strings.Contains(kinds, f.Kind) }) {
+				t.Errorf("only findings of kind %s are known", kinds)
 			}
 		})
 	}
