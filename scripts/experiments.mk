@@ -6,7 +6,8 @@ SETS ?= split kept soak locks
 
 .PHONY: comparison results rivals bench-compress bench-postgres bench-eviction bench-hitratio
 
-comparison: $(if $(RINGCACHE),,build) ## the README's table, once, in 20 minutes (ARGS='-runs 3 -dir docs/performance/results')
+comparison: ## the README's table and picture for one application, in 8 minutes (ARGS='-runs 3 -dir docs/performance/results')
+	$(if $(RINGCACHE),,go build -buildvcs=true -o bin/ringcache ./cmd/ringcache)
 	go build -C interop -o ../bin/ringcache-rivals ./rivals
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals comparison -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/comparison $(ARGS)

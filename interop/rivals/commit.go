@@ -2,13 +2,16 @@ package main
 
 import (
 	"cmp"
+	"debug/buildinfo"
+	"fmt"
+	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 )
 
 // savedIn has the commit that saved a study's results, for those that do not name their own.
 var savedIn = map[string]string{
-	"policies":         "767df42d",
 	"full":             "5241f24d",
 	"real-size":        "5241f24d",
 	"bad-moments":      "4bc3d050",
@@ -35,4 +38,36 @@ func (o outcome) commits() string {
 	slices.Sort(all)
 
 	return strings.Join(slices.Compact(all), ", ")
+}
+
+// builtFrom returns the commit of an executable. A clean tree alone proves nothing, since the executable may be older.
+func builtFrom(binary string) (string, error) {
+	path, err := exec.LookPath(binary)
+	if err != nil {
+		return "", err
+	}
+	info, err := buildinfo.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+
+	commit := cleanCommit(info.Settings)
+	if commit == "" {
+		return "", fmt.Errorf("%s names no commit, or has changes; build it with -buildvcs=true in an unchanged clone, and give it as RINGCACHE=PATH", binary)
+	}
+
+	return commit, nil
+}
+
+func cleanCommit(settings []debug.BuildSetting) (commit string) {
+	for _, s := range settings {
+		if s.Key == "vcs.modified" && s.Value == "true" {
+			return ""
+		}
+		if s.Key == "vcs.revision" {
+			commit = fmt.Sprintf("%.8s", s.Value)
+		}
+	}
+
+	return commit
 }

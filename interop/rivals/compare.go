@@ -21,6 +21,7 @@ const runLimit = time.Hour
 // comparer runs studies, and saves their results.
 type comparer struct {
 	ringcache string
+	commit    string // of that executable
 	valkey    string
 	archive   archive
 	progress  *log.Logger
@@ -38,8 +39,8 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 	flags.StringVar(&c.ringcache, ringcache, "ringcache", "the executable of ring-cache")
 	flags.StringVar(&c.valkey, valkey, "valkey-server", "the executable of Valkey")
 	flags.StringVar(&c.archive.dir, "dir", "bin/comparison", "directory for results")
-	list := flags.String("studies", "policies,full", "a list of "+strings.Join(known, ", "))
-	runs := flags.Int("runs", 1, "runs of each cluster")
+	list := flags.String("studies", policyStudy+","+tableStudy+","+pictureStudy, "a list of "+strings.Join(known, ", "))
+	runs := flags.Int("runs", 1, "applications for each cluster; the study "+policyStudy+" has one")
 	resume := flags.Bool("resume", false, "keep the saved runs of these studies, and make only those that are missing")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -56,6 +57,11 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 	}
 
 	if err := published.MaySave(c.archive.dir); err != nil {
+		return err
+	}
+
+	var err error
+	if c.commit, err = builtFrom(c.ringcache); err != nil {
 		return err
 	}
 
@@ -77,6 +83,10 @@ func (c comparer) study(ctx context.Context, s study, runs int, resume bool, std
 		}
 	}
 
+	if s.name == policyStudy { // all applications read their values by the same law
+		runs = 1
+	}
+
 	var failures []error
 	for seed := firstSeed; seed < firstSeed+runs; seed++ {
 		for _, who := range s.contenders {
@@ -90,14 +100,17 @@ func (c comparer) study(ctx context.Context, s study, runs int, resume bool, std
 	if err == nil {
 		o.print(stdout)
 	}
+	if err == nil && s.name == tableStudy {
+		err = o.checkFair()
+	}
 
 	return errors.Join(append(failures, err)...)
 }
 
 func (c comparer) measure(ctx context.Context, s study, who contender, seed int) error {
 	args := append(s.args(who, seed), "-ringcache", c.ringcache, "-valkey", c.valkey)
-	if who.bestOf != nil {
-		policy, err := c.betterPolicy(who.bestOf)
+	if who.betterPolicy {
+		policy, err := c.betterPolicy()
 		if err != nil {
 			return err
 		}
@@ -119,6 +132,8 @@ func (c comparer) measure(ctx context.Context, s study, who contender, seed int)
 		return err
 	}
 
+	r.Commit = c.commit
+
 	// A run that failed is a result too.
 	return errors.Join(err, c.archive.save(s, who, r))
 }
@@ -139,15 +154,15 @@ func (c comparer) firstOffer(s study, seed int) float64 {
 	return 0
 }
 
-func (c comparer) betterPolicy(candidates []string) (policy string, err error) {
+func (c comparer) betterPolicy() (policy string, err error) {
 	fewest := 0.0
-	for _, name := range candidates {
-		r, err := readResult(c.archive.path(studies[0], name, firstSeed))
+	for _, who := range studies[0].contenders {
+		r, err := readResult(c.archive.path(studies[0], who.name, firstSeed))
 		if err != nil {
 			return "", fmt.Errorf("choosing Valkey's policy: %w; add policies to -studies", err)
 		}
 
-		for _, loads := range meanLoads.in([]*result{r}, peaceBefore, peaceAfter) {
+		for _, loads := range meanLoads.in([]*result{r}, peaceBefore) {
 			if policy == "" || loads < fewest {
 				policy = r.Setting.ValkeyPolicy
 				fewest = loads

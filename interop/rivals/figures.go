@@ -37,6 +37,15 @@ var eventFigures = []figure{
 
 var scaleFigures = []figure{took, verdicts, failed, p99, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
 
+var proxyFigures = []figure{
+	atProxy("loads", loads), atProxy("failed requests", failedRequests), atProxy("requests turned away", turnedAway),
+	atProxy("old reads after a failed delete", undeleted),
+}
+
+func atProxy(title string, c counter) figure {
+	return figure{title, 0, func(p *period) float64 { return float64(p.Pools[0].Counts[c]) }}
+}
+
 var costFigures = []figure{cpuEach, peerBytes, failed, p99}
 
 var throughputs = []figure{

@@ -23,7 +23,7 @@ var startFigures = []struct {
 
 func (o outcome) print(w io.Writer) {
 	fmt.Fprintf(w, "## %s\n\n%s\n", o.name, o.details())
-	if o.name == "full" {
+	if o.name == tableStudy {
 		fmt.Fprintf(w, "%s\n", o.headline(english))
 	}
 }

@@ -40,6 +40,16 @@ func (results comparison) draw(folder string) error {
 
 // picture shows the database loads in a period, with a curve for each result.
 func (results comparison) picture(i int) (name, svg string) {
+	for _, r := range results {
+		if i < len(r.Periods) {
+			name = r.Periods[i].Name
+		}
+	}
+
+	return name, results.plot(i, "Database loads: "+name)
+}
+
+func (results comparison) plot(i int, title string) string {
 	plot := drill.Plot{Unit: "/s", Zero: true}
 	var legend string
 	for _, r := range results {
@@ -48,7 +58,6 @@ func (results comparison) picture(i int) (name, svg string) {
 		}
 
 		p := r.Periods[i]
-		name = p.Name
 		plot.Lines = append(plot.Lines, drill.Line{Class: r.Product, Points: p.curve()})
 		plot.End = max(plot.End, p.Seconds)
 		if !strings.Contains(legend, r.Product) {
@@ -57,10 +66,10 @@ func (results comparison) picture(i int) (name, svg string) {
 		}
 	}
 
-	return name, fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d">%s
-<text class="title" x="12" y="22">Database loads: %s</text><text class="y" x="%d" y="22">%s</text>
+	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d">%s
+<text class="title" x="12" y="22">%s</text><text class="y" x="%d" y="22">%s</text>
 <svg y="%d" height="%d">%s</svg></svg>
-`, drill.PlotWidth, titleHeight+drill.PlotHeight, pictureStyle, name, drill.PlotWidth-24, legend, titleHeight, drill.PlotHeight, plot.SVG())
+`, drill.PlotWidth, titleHeight+drill.PlotHeight, pictureStyle, title, drill.PlotWidth-24, legend, titleHeight, drill.PlotHeight, plot.SVG())
 }
 
 func (p *period) curve() []drill.Point {

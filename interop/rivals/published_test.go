@@ -4,6 +4,7 @@ import (
 	"flag"
 	"io"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +28,7 @@ func TestDocsCurrent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(o.runs) == 0 && s.name != "full" {
+		if len(o.runs) == 0 {
 			if page, _ := os.ReadFile(pages + "events.md"); strings.Contains(string(page), "table "+s.name+" ") {
 				t.Errorf("the manual shows the study %s, which has no saved results", s.name)
 			}
@@ -37,7 +38,13 @@ func TestDocsCurrent(t *testing.T) {
 		checkSettings(t, o)
 		hold(pages+"events.md", s.name, o.details())
 
-		if s.name == "full" {
+		switch s.name {
+		case pictureStudy:
+			holdPicture(t, pictureStudy, o.dyingPicture())
+		case tableStudy:
+			if err := o.checkFair(); err != nil {
+				t.Fatal(err)
+			}
 			hold("../../README.md", "comparison", o.headline(english))
 			hold("../../README.zh.md", "comparison", o.headline(chinese))
 			holdPictures(t, o)
@@ -48,7 +55,7 @@ func TestDocsCurrent(t *testing.T) {
 // checkSettings finds runs that were left out, or that today's command would not repeat.
 func checkSettings(t *testing.T, o outcome) {
 	wanted := max(1, len(o.runs[o.contenders[0].name]))
-	if o.name == "full" {
+	if o.name == tableStudy {
 		wanted = 3
 	}
 
@@ -71,13 +78,44 @@ func holdPictures(t *testing.T, o outcome) {
 	runs := comparison(slices.Concat(o.runs[ringcache], o.runs[valkey]))
 	for _, event := range []string{"kill", "silent"} {
 		_, picture := runs.picture(slices.Index(o.periodNames(), event))
-		path := pages + event + ".svg"
-		if *update {
-			_ = os.WriteFile(path, []byte(picture), 0o644) // it is read back below
-		}
+		holdPicture(t, event, picture)
+	}
+}
 
-		if saved, err := os.ReadFile(path); string(saved) != picture {
-			t.Errorf("%s differs from the saved results (%v); run make docs", path, err)
+func holdPicture(t *testing.T, name, picture string) {
+	path := pages + name + ".svg"
+	if *update {
+		_ = os.WriteFile(path, []byte(picture), 0o644) // it is read back below
+	}
+
+	if saved, err := os.ReadFile(path); string(saved) != picture {
+		t.Errorf("%s differs from the saved results (%v); run make docs", path, err)
+	}
+}
+
+func TestUnequalMemoryOrABrokenRunReachedTheREADME(t *testing.T) {
+	run := func(mib int64, events string) []*result {
+		periods := []*period{{Name: peaceBefore, cost: cost{Resident: mib << 20}}, {Name: "kill"}}
+		return []*result{{Setting: setting{Events: events}, Periods: periods}}
+	}
+
+	for _, test := range []struct {
+		mib    int64
+		events string
+		fair   bool
+	}{{104, "kill", true}, {96, "kill", true}, {106, "kill", false}, {94, "kill", false}, {100, "kill,join", false}} {
+		o := outcome{runs: map[string][]*result{ringcache: run(test.mib, test.events), valkey: run(100, "kill")}}
+		if err := o.checkFair(); (err == nil) != test.fair {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
+}
+
+func TestChangedExecutablePassedForItsCommit(t *testing.T) {
+	for modified, want := range map[string]string{"false": "01234567", "true": ""} {
+		settings := []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789ab"}, {Key: "vcs.modified", Value: modified}}
+		if got := cleanCommit(settings); got != want {
+			t.Errorf("modified %s: got %q, want %q", modified, got, want)
 		}
 	}
 }

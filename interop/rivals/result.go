@@ -16,7 +16,7 @@ type result struct {
 	Setting setting   `json:"setting"`
 	Product string    `json:"product"`
 	Version string    `json:"version"`
-	Commit  string    `json:"commit,omitempty"` // of the tree in which it was measured
+	Commit  string    `json:"commit,omitempty"` // of the tree in which it was measured; in a study, of ring-cache's executable
 	Began   time.Time `json:"began"`
 	Start   started   `json:"start"`
 	Remarks []string  `json:"remarks,omitempty"`

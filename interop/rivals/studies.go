@@ -15,7 +15,8 @@ type study struct {
 
 // args are the flags of one run. All have the same names and number of logins, and no crawlers, because the manual shows medians.
 func (s study) args(who contender, seed int) []string {
-	return append(strings.Fields(s.flags+" "+who.flags), "-varied=false", "-workers=0", "-seed", strconv.Itoa(seed))
+	args := strings.Fields("-varied=false -workers=0 " + s.flags + " " + who.flags)
+	return append(args, "-valkey-flags", who.valkeyFlags, "-seed", strconv.Itoa(seed))
 }
 
 // contender is one column of a study.
@@ -24,9 +25,17 @@ type contender struct {
 	title   string
 	product string
 	flags   string
-	// bestOf names contenders of the study "policies". This one gets the eviction policy of that with the fewest loads.
-	bestOf []string
+
+	valkeyFlags  string
+	betterPolicy bool // it gets the eviction policy that had fewer loads in policyStudy
 }
+
+// The studies that the README needs.
+const (
+	policyStudy  = "policies"
+	tableStudy   = "production"
+	pictureStudy = "dying"
+)
 
 const (
 	// firstSeed is that of the first run. It draws the commands of logins, locks, counters and tags, and the victims.
@@ -38,41 +47,53 @@ const (
 	lightLoad   = "-short -settle 3m -memory 64 -rows 50000 -row-size 100 -rate 1000 -idle 5s -peace 8s "
 	plainLoad   = "-short -memory 64 -row-size 100 -zipf 0.9 -popularity steady -rate 8000 -peace 0s -watch 10s -warm 0 -events half-writes,mostly-reads "
 	noReplicas  = "-replicas 0 -events in-place,rolling,drain,join,kill"
+	lru         = " -valkey-policy allkeys-lru"
+
+	// Large values turn the memory over quickly. The sessions have a name that the profile knows, so it needs no further flag.
+	webShop = "-memory 64 -row-size 4000 -zipf 0.9 -writes 10 -login-prefix sess: -logins 2000 -locks 200 -skip-after -watch 2s -least 19s "
+	// An event's period is leadIn and -least, and so as long as -peace.
+	turnedOver = webShop + "-rate 2000 -fits 50 -warm 150000 -turnover -rewarm -peace 20s -away 10s "
+
+	// ring-cache needs more beside its max-memory than Valkey does; see checkFair.
+	equalResident = "-valkey-factor 1.08"
+	// The profile sits out a silence of 3 s too. Ten samples bring eviction close to true LRU or LFU.
+	bestValkey = "--cluster-node-timeout 3000 --cluster-allow-reads-when-down yes --maxmemory-samples 10"
 )
 
 var (
 	ringDefault   = contender{name: ringcache, title: "ring-cache", product: ringcache}
 	valkeyDefault = contender{name: valkey, title: "Valkey", product: valkey}
-	valkeyTuned   = contender{name: valkey, title: "Valkey", product: valkey, bestOf: []string{"lru", "lfu"}}
+	ringProfile   = contender{name: ringcache, title: "ring-cache", product: production}
+	valkeyLRU     = contender{name: valkey, title: "Valkey", product: valkey, flags: lru}
+	valkeyBest    = contender{name: valkey, title: "Valkey 9.1", product: valkey, flags: equalResident, valkeyFlags: bestValkey, betterPolicy: true}
 	bothProducts  = []contender{ringDefault, valkeyDefault}
 )
 
-// studies run in this order. The first two make the README's table.
+// studies run in this order.
 var studies = []study{
 	{
-		name:    "policies",
-		flags:   fullCluster + "-events none -peace 3s",
+		name:    policyStudy,
+		flags:   turnedOver + "-events none",
 		figures: []figure{meanLoads, loginsLost, locksLost},
 		contenders: []contender{
-			{name: "lru", title: "LRU", product: valkey, flags: "-valkey-policy allkeys-lru"},
-			{name: "lfu", title: "LFU", product: valkey},
-			{name: "lru-none", title: "LRU, no replicas", product: valkey, flags: "-valkey-policy allkeys-lru -replicas 0"},
-			{name: "lfu-none", title: "LFU, no replicas", product: valkey, flags: "-replicas 0"},
+			{name: "lru", title: "LRU", product: valkey, flags: equalResident + lru, valkeyFlags: bestValkey},
+			{name: "lfu", title: "LFU", product: valkey, flags: equalResident, valkeyFlags: bestValkey},
 		},
 	},
+	{tableStudy, turnedOver + "-events silent,kill,rolling,join", []contender{ringProfile, valkeyBest}, eventFigures},
+	{pictureStudy, webShop + "-workers 16 -rate 200 -fits 600 -warm 0 -peace 4s -away 10s -events silent", []contender{ringProfile, valkeyBest}, proxyFigures},
 	{
 		name:    "full",
 		flags:   fullCluster + "-events in-place,rolling,freeze,drain,join,kill,silent",
 		figures: eventFigures,
 		contenders: []contender{
-			{name: ringcache, title: "ring-cache, 25 % for replicas", product: ringcache},
-			{name: "ringcache-all", title: "ring-cache, 50 %", product: ringcache, flags: "-ring-flags --replica-memory=50%"},
-			{name: valkey, title: "Valkey, 50 %", product: valkey, bestOf: valkeyTuned.bestOf},
+			{name: "ringcache-all", title: "ring-cache, 50 % for replicas", product: ringcache, flags: "-ring-flags --replica-memory=50%"},
+			{name: valkey, title: "Valkey, 50 %", product: valkey, flags: lru},
 			{name: "ringcache-none", title: "ring-cache, no replicas", product: ringcache, flags: noReplicas},
-			{name: "valkey-none", title: "Valkey, no replicas", product: valkey, flags: noReplicas, bestOf: []string{"lru-none", "lfu-none"}},
+			{name: "valkey-none", title: "Valkey, no replicas", product: valkey, flags: noReplicas + lru},
 		},
 	},
-	{"real-size", fullCluster + "-memory 1228 -rewarm=false -warm 3000000 -events in-place,rolling,freeze,drain,join", []contender{ringDefault, valkeyTuned}, eventFigures},
+	{"real-size", fullCluster + "-memory 1228 -rewarm=false -warm 3000000 -events in-place,rolling,freeze,drain,join", []contender{ringDefault, valkeyLRU}, eventFigures},
 	{"bad-moments", fullCluster + "-fits 1000 -rewarm=false -warm 0 -peace 0s -away 3s -events bulk-kill,stall-kill,freeze-kill,join-kill", bothProducts, eventFigures},
 	{"cost-full", plainLoad + "-fits 75", bothProducts, costFigures},
 	{"cost-room", plainLoad + "-fits 400", bothProducts, costFigures},

@@ -42,9 +42,10 @@ const maxExamples = 5 // for each counter
 
 // counted is what the application has noticed in one period.
 type counted struct {
-	Counts   map[counter]int      `json:"counts"`
-	Loads    []int                `json:"loads_by_second"`
-	Examples map[counter][]string `json:"examples,omitempty"`
+	Counts     map[counter]int      `json:"counts"`
+	Loads      []int                `json:"loads_by_second"`
+	TurnedAway []int                `json:"turned_away_by_second,omitempty"`
+	Examples   map[counter][]string `json:"examples,omitempty"`
 }
 
 // tally counts for the current period. It is safe for concurrent use.
@@ -70,12 +71,18 @@ func (t *tally) add(c counter, n int) {
 
 	t.Counts[c] += n
 	if c == loads {
-		second := int(time.Since(t.began).Seconds())
-		for len(t.Loads) <= second {
-			t.Loads = append(t.Loads, 0)
-		}
-		t.Loads[second] += n
+		t.Loads = t.addNow(t.Loads, n)
 	}
+}
+
+func (t *tally) addNow(bySecond []int, n int) []int {
+	second := int(time.Since(t.began).Seconds())
+	for len(bySecond) <= second {
+		bySecond = append(bySecond, 0)
+	}
+	bySecond[second] += n
+
+	return bySecond
 }
 
 func (t *tally) answered(after time.Duration) {
@@ -92,6 +99,9 @@ func (t *tally) note(c counter, example string) {
 	defer t.mu.Unlock()
 
 	t.Counts[c]++
+	if c == turnedAway {
+		t.TurnedAway = t.addNow(t.TurnedAway, 1)
+	}
 	if len(t.Examples[c]) < maxExamples {
 		t.Examples[c] = append(t.Examples[c], fmt.Sprintf("%.1f s: %s", time.Since(t.began).Seconds(), example))
 	}

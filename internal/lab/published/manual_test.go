@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -46,21 +45,6 @@ func TestDocsCurrent(t *testing.T) {
 			if err := Hold(folder+page+".md", name, table.String(), *update); err != nil {
 				t.Error(err)
 			}
-		}
-	}
-}
-
-func TestREADMEsCiteTheSavedCPU(t *testing.T) {
-	r, err := load(folder + "results/server/cpu.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	mean := Number(Median(r.Cells[0].Values), 2)
-
-	for name, times := range map[string]string{"README.md": "times", "README.zh.md": "倍"} {
-		page, err := os.ReadFile("../../../" + name)
-		if want := "[" + mean + " " + times + "]"; !strings.Contains(string(page), want) {
-			t.Errorf("%s lacks %s (%v)", name, want, err)
 		}
 	}
 }

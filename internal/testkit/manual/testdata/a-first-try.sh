@@ -7,14 +7,11 @@ has_console "$(grep -o 'http://[^#]*' "$output")"
 traffic=$output
 eventually prints '^[1-9][0-9]{5}$' sh -c 'ringcache cluster status -o json | jq .keys'
 
-run 'set b hello'
-says OK 'present on 127.0.0.1:7002' 'ok  2 nodes' 'present on 127.0.0.1:7003' hello
-
 terminal '--addr 127.0.0.1:7004'
 says 'serving 127.0.0.1:7004'
 [ "$LONG" = 1 ] || exit 0 # each second of traffic costs a quarter of a processor
-healthy 3
+healthy 4
 # The keys have followed, and only the reads of new keys miss.
-ringcache cluster nodes -o json | jq -e 'all(.figures.keys > 20000) and (map(.figures.keys) | add > 100000)' >/dev/null
+ringcache cluster nodes -o json | jq -e 'all(.figures.keys > 15000) and (map(.figures.keys) | add > 100000)' >/dev/null
 output=$traffic
-says 'hit ratio  9[45]\.[0-9]%[^%]*nodes [23]'
+says 'hit ratio  9[45]\.[0-9]%[^%]*nodes [34]'

@@ -13,3 +13,17 @@ prints NOAUTH redis-cli -h $host -p 7001 get b
 terminal 'ringcache proxy'
 says 'proxy serving'
 prints OK redis-cli -a "$RINGCACHE_PASSWORD" mset a 1 b 2
+
+# Django stores a page above the default max-value, and a session.
+/usr/bin/python3 -c 'import django_redis' || skip 'django-redis is not installed'
+save 'CACHES' settings.py
+echo 'SECRET_KEY = "test"' >>settings.py
+DJANGO_SETTINGS_MODULE=settings /usr/bin/python3 -c '
+from django.contrib.sessions.backends.cache import SessionStore
+from django.core.cache import cache
+html = "x" * 3_000_000
+cache.set("page", html)
+assert cache.get("page") == html
+SessionStore().create()'
+[ "$LONG" = 1 ] || exit 0
+ringcache cluster restart --addr $host:7001
