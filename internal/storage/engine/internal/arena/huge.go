@@ -17,6 +17,9 @@ const (
 	hugeSlack = hugeBytes / 64
 	// hugeLooks is at how many of them one sweep looks for that.
 	hugeLooks = 64
+	// hugeLooksInVain is how many of those looks may find gaps while writes go on. Each sweep then begins another
+	// round over the same stretches, and a look costs as much as a few requests.
+	hugeLooksInVain = 4
 )
 
 // huge is the state of huge pages.
@@ -41,7 +44,7 @@ func (a *Arena) MakeHuge(restart bool) (more bool) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	for looks, made := 0, 0; a.hugeReady(); looks++ {
-		if looks == hugeLooks || made == hugePerSweep {
+		if looks == hugeLooks || made == hugePerSweep || (restart && looks-made == hugeLooksInVain) {
 			return true
 		}
 		i := a.nextHuge(restart && looks == 0)
