@@ -19,9 +19,9 @@ const (
 	// StepEntries and stepSlots bound one step. Going through so many entries takes about a twentieth of a second.
 	StepEntries = 1 << 17
 	stepSlots   = 256
-	// Small slots share pages of the index, so from manyEntries on, going through thousands of them takes seconds
-	// on a busy machine. Their steps are wide, since requests are forwarded until the last.
-	manyEntries   = 1 << 13
+	// Each slot with an entry is merged, and small ones share pages of the index. So from manyEntries on, taking all
+	// at once can outlast a client's timeout. Their steps are wide, since requests are forwarded until the last.
+	manyEntries   = 1 << 10
 	wideStepSlots = 1024
 	// minStepSlots is the least that a step shrinks to. Below it, the round trips cost more than the slots.
 	minStepSlots = 32
