@@ -22,8 +22,7 @@ import (
 
 const (
 	// askAfter is for how many ms Batches are posted before one is asked. A stream that has fallen silent waits twice as long.
-	// An answer wakes several threads at the owner, and whoever needs one sooner asks for it (hurry).
-	askAfter = 200
+	askAfter = 50
 	// askAfterEach is that time for each of many receivers, up to askAfterMost. Their streams are thin,
 	// and nearly every write would have an answer of its own.
 	askAfterEach = 25
