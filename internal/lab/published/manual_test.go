@@ -39,9 +39,7 @@ func TestDocsCurrent(t *testing.T) {
 			}
 
 			table := r.Table()
-			if page != "server" {
-				table.Title += " Commit " + strings.Join(slices.Compact(r.Commits), ", ") + "."
-			}
+			table.Title += " Commit " + strings.Join(slices.Compact(r.Commits), ", ") + "."
 			if err := Hold(folder+page+".md", name, table.String(), *update); err != nil {
 				t.Error(err)
 			}

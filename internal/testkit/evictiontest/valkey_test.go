@@ -179,10 +179,10 @@ func serverTable(all []*client) *published.Table {
 			t.Set(row, "ratio", "%.3f", o.ratio())
 		}
 		t.Set(row, "locks", "%d", c.lost[lock])
-		t.Set(row, "logins", "%d", c.lost[login])
+		t.Set(row, "sessions", "%d", c.lost[login])
 
 		if c.quota > 0 {
-			t.Set(row, "logins within the quota", "%d", c.lostPromised)
+			t.Set(row, "sessions within the quota", "%d", c.lostPromised)
 			t.Set(row, "deepest login, % of the quota", "%d", 100*slices.Max(c.depths)/c.quota)
 		}
 	}
