@@ -1,6 +1,7 @@
 package node
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -24,8 +25,17 @@ func (l *losses) reportDrops(last bool) {
 			continue
 		}
 		name, text := handoff.Reason(why).Explain()
-		l.n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
+		l.n.log.Log(l.n.ctx, dropLevel(handoff.Reason(why)), "dropped entries: "+text, "reason", name, "keys", total-told.keys)
 		l.n.Record(event.New(event.Dropped, total-told.keys, name, text))
 		told.keys, told.at = total, time.Now()
 	}
+}
+
+// dropLevel warns only of losses. After every good restart, a node drops what clients have changed meanwhile.
+func dropLevel(why handoff.Reason) slog.Level {
+	if why == handoff.ChangedElsewhere {
+		return slog.LevelInfo
+	}
+
+	return slog.LevelWarn
 }

@@ -14,11 +14,7 @@ import (
 
 // Keys that go without having expired or been evicted or deleted: those that are lost, and those that fade.
 
-const (
-	lossesFor = hour
-	// A loss of this share of the keys is an incident.
-	heavyLoss = 0.01
-)
+const lossesFor = hour
 
 // lossWords say why keys were lost, by cause. Entries that are dropped for another reason are no loss.
 var lossWords = map[string]Words{
@@ -131,7 +127,7 @@ func keysLost(s *draft) *Finding {
 	f, latest := s.lossFinding(), &s.Losses[0]
 	// A crash has its own rules, and fading is spread out so that the database does not feel it.
 	sudden := latest.Cause != controlapi.LossCrash && latest.Cause != controlapi.LossFaded
-	if sudden && share(latest.Keys, s.Total.Keys+latest.Keys) >= heavyLoss {
+	if sudden && share(latest.Keys, s.Total.Keys+latest.Keys) >= controlapi.HeavyLoss {
 		f.Level = Warning
 	}
 	return s.withDatabase(f)

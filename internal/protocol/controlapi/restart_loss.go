@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// HeavyLoss is the share of the keys whose loss is an incident.
+const HeavyLoss = 0.01
+
 // Removals count the entries that a process has removed, by cause.
 type Removals struct {
 	Ended   int64 `json:"ended"` // expired, or deleted by clients
@@ -39,7 +42,10 @@ func RestartLoss(before, after []Node, restartedID string) string {
 	// A full cache evicts for every new key, so evictions count only as far as keys are missing.
 	missing := had - has
 	lost := max(missing-removed.Ended, min(missing, removed.Evicted), removed.Dropped)
-	if lost == 0 {
+
+	// The number of keys in a full cache varies with their sizes, also without a restart.
+	wavers := removed.Evicted > 0 && removed.Dropped == 0 && float64(lost) < HeavyLoss*float64(had)
+	if lost == 0 || wavers {
 		return ""
 	}
 
