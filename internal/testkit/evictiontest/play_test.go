@@ -95,7 +95,7 @@ func table(all []outcome) *published.Table {
 		row := fmt.Sprintf("%d, %s", o.seed, subjectOf(o.seed))
 		t.Set(row, "ratio", "%.2f", o.ratio())
 		for kind := miss; kind < losses; kind++ {
-			lost := []string{miss: "misses", login: "logins", lock: "locks"}[kind]
+			lost := []string{miss: "misses", login: "sessions", lock: "locks"}[kind]
 			t.Set(row, lost, "%d", o.ours[kind])
 			t.Set(row, "LRU's "+lost, "%d", o.lru[kind])
 			t.Set(row, "LFU's "+lost, "%d", o.lfu[kind])
