@@ -134,7 +134,9 @@ func TestTwinsInVirtualTime(t *testing.T) {
 		unlinkedMisses string // the figure that shows what the link is for
 	}{
 		{Options{Scenario: "twin-drop", Duration: s / 2}, "old values left"},
-		{Options{Scenario: "twin-kill", Keys: 3000, Rate: 500, Before: 13 * s, Duration: 12 * s}, "database load, worst bin"},
+		// Each node samples 100 reads a second at random, so the estimate of one alone scatters by 0.7 points.
+		// The kill falls between two pages: at the same instant, chance decides about a page, which is a whole point here.
+		{Options{Scenario: "twin-kill", Nodes: 3, Keys: 3000, Rate: 500, Before: 13*s + longestTick/2, Duration: 12 * s}, "database load, worst bin"},
 		{Options{Scenario: "twin-blackhole", Duration: 3 * s, NoControl: true}, ""},
 		{Options{Scenario: "twin-return", Away: 2 * s, NoControl: true}, ""},
 		{Options{Scenario: "twin-pauses", Faults: 5}, ""},
