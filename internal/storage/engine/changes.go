@@ -128,7 +128,7 @@ type changeLog struct {
 	unlisted []int64 // nil: changes are not tracked
 	flushed  []int64
 	dbs      [][]DBFlush // nil until the first
-	latest   []DBFlush   // that a slot has got, for the next to share
+	latest   flushJoin   // that a slot has got, for the next to share
 	purges   [][]Purge   // nil until the first
 	listed   []changeSet
 	mix      uint64 // see changeSet.place
@@ -242,10 +242,24 @@ func (l *changeLog) logDBFlushes(i int, flushes []DBFlush) {
 	if l.dbs == nil {
 		l.dbs = make([][]DBFlush, len(l.slots))
 	}
-	if all := JoinDBFlushes(l.dbs[i], flushes); !slices.Equal(all, l.latest) {
-		l.latest = all
+	l.dbs[i] = l.latest.join(l.dbs[i], flushes)
+}
+
+// flushJoin remembers a call of JoinDBFlushes, since a FLUSHDB makes the same one for nearly every slot.
+type flushJoin struct{ a, b, all []DBFlush }
+
+func (j *flushJoin) join(a, b []DBFlush) []DBFlush {
+	if slices.Equal(a, j.a) && slices.Equal(b, j.b) {
+		return j.all
 	}
-	l.dbs[i] = l.latest
+
+	j.a = append(j.a[:0], a...)
+	j.b = append(j.b[:0], b...)
+	if all := JoinDBFlushes(a, b); !slices.Equal(all, j.all) {
+		j.all = all
+	}
+
+	return j.all
 }
 
 // Changes returns the log of a slot; with take, the slot has an empty one afterwards.

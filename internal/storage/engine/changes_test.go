@@ -154,3 +154,23 @@ func BenchmarkChangeLog(b *testing.B) {
 		})
 	}
 }
+
+func TestFlushDBAllocatedForEverySlot(t *testing.T) {
+	e, _ := logged(t)
+	other := DBFlush{DB: 2, At: e.Now()}
+	e.AddChanges(700, Changes{FlushedDBs: []DBFlush{other}})
+
+	if n := testing.AllocsPerRun(2, e.Keyspace(nil).In(1).FlushDB); n > Slots/8 {
+		t.Errorf("%v allocations for %d slots", n, Slots)
+	}
+
+	for slot := range uint16(Slots) {
+		want := []DBFlush{{DB: 1, At: e.Now()}}
+		if slot == 700 {
+			want = append(want, other)
+		}
+		if got := e.Changes(slot, false).FlushedDBs; !reflect.DeepEqual(got, want) {
+			t.Fatalf("slot %d has logged %v, want %v", slot, got, want)
+		}
+	}
+}
