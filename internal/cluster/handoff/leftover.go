@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"reflect"
 	"slices"
 	"time"
 
@@ -84,7 +83,7 @@ func (b *Barrier) leave(c *exportedSlot, rest leftOver) {
 	if c.Entries == 0 {
 		return
 	}
-	if h := c.LeftOver(c.since.UnixMilli()); !reflect.DeepEqual(&h, b.lastLeft) {
+	if h := c.LeftOver(c.since.UnixMilli()); b.lastLeft == nil || !h.Equal(b.lastLeft) {
 		b.lastLeft = &h
 	}
 	rest.history, rest.entries = b.lastLeft, c.Entries

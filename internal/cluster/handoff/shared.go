@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -19,19 +18,10 @@ func (b *Barrier) sharedHistory(slot uint16, h *reconcile.History) *reconcile.Hi
 	}
 
 	for _, other := range slices.Backward(b.history[max(int(slot)-neighbours, 0):slot]) {
-		if other == nil || !looksAlike(h, other) {
-			continue
-		}
-		if reflect.DeepEqual(h, other) {
+		if other != nil && h.Equal(other) {
 			return other
 		}
-		break // the comparison is slow, and requests wait while slots are opened
 	}
 
 	return h
-}
-
-// looksAlike compares the fields in which histories usually differ.
-func looksAlike(a, b *reconcile.History) bool {
-	return a.Born == b.Born && slices.Equal(a.Terms, b.Terms) && slices.Equal(a.Handovers, b.Handovers) && slices.Equal(a.Gaps, b.Gaps)
 }
