@@ -63,10 +63,13 @@ lint-js: ## ESLint on the console's new files (needs Node.js 20.19)
 vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability database
 	@scripts/vulncheck.sh $(MODULES)
 
+# The root package runs alone. Its examples use a node as soon as it has joined, in real time. The detector
+# makes that handover ten times as slow, and with a part of a processor it outlasts what Open and Set wait.
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
+	@ONLY='/ringcache/ringcache$$' scripts/test.sh race-root -short -race $(TESTFLAGS)
 	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena,integration -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
-		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
+		SKIP='/ringcache/ringcache$$|/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 
 race-all: ## all tests with the race detector
