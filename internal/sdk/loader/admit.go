@@ -246,16 +246,14 @@ func (c *Cache[K, V]) slack(deadline time.Time) time.Duration {
 
 // standInLine counts flights as waiting for the rate, and after the given time as urgent.
 func (c *Cache[K, V]) standInLine(flights []*flight[K, V], urgentAfter time.Duration) (leave func()) {
-	mark := func(n int64) {
-		c.inLine.Add(n * int64(len(flights)))
-		for _, f := range flights {
-			f.inLine.Store(n > 0)
-		}
+	c.inLine.Add(int64(len(flights)))
+	for _, f := range flights {
+		f.inLine.Store(true)
 	}
-	mark(1)
+
 	urgent := time.AfterFunc(urgentAfter, func() { c.ration.urgent.Add(1) })
 	return func() {
-		mark(-1)
+		c.inLine.Add(-int64(len(flights)))
 		if !urgent.Stop() {
 			c.ration.urgent.Add(-1)
 		}
@@ -278,6 +276,11 @@ func (c *Cache[K, V]) takeOwnPlace(ctx context.Context, flights []*flight[K, V])
 }
 
 func (c *Cache[K, V]) awaitPlaces(ctx context.Context, flights []*flight[K, V], p *permit) error {
+	// A flight that gives up in line stays marked: its callers may look for the reason only afterwards.
+	for _, f := range flights {
+		f.inLine.Store(false)
+	}
+
 	var queued bool
 	p.own, queued = c.takeOwnPlace(ctx, flights)
 	p.queued = p.queued || queued

@@ -30,7 +30,7 @@ type flight[K comparable, V any] struct {
 	level   int    // of nesting, of the caller that started it
 	strict  bool   // its loader gets no old parts
 	tickets tickets
-	inLine  atomic.Bool // it waits for the rate
+	inLine  atomic.Bool // it waits for the rate, or has given up doing so
 
 	// Guarded by Cache.mu; all but waiters are final once done is closed.
 	waiters  int
