@@ -20,7 +20,7 @@ import (
 
 const (
 	oldest   = "cf9d9d1" // the first release
-	latest   = "31a2399" // the last one
+	latest   = "108dd9a" // the last one
 	password = "of this test"
 	limit    = 3 * time.Minute // of every wait
 )
