@@ -60,8 +60,13 @@ const (
 	// HotAges adds age= to the rules for hot keys.
 	HotAges = Outages
 
+	// SharedScripts adds the topics SCRIPTFIND and SCRIPTKEEP of RC.RING.
+	SharedScripts Level = 6
+	// Feeds adds CLIENT CAPA feed, by which a proxy hears only what is published at this node.
+	Feeds = SharedScripts
+
 	// Current is the level of this build.
-	Current = Outages
+	Current = SharedScripts
 )
 
 // Has reports whether a node of this level has a feature.
