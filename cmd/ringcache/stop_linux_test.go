@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -75,5 +76,41 @@ func TestFailedSaveWasNotReported(t *testing.T) {
 			t.Errorf("%s: the exit code is %d", name, code)
 		}
 		contains(t, p.stderr.String(), "was removed")
+	}
+}
+
+func TestStopThatHandedEverythingOverReportedALoss(t *testing.T) {
+	for _, profile := range []string{"--replicas=0", "--profile=production"} {
+		base := freePorts(t, 2)
+		addrs := []string{devAddr(base), devAddr(base + 1)}
+		var nodes []*process
+		for _, addr := range addrs {
+			nodes = append(nodes, start(t, command(t, nil, "serve", "--addr", addr, "--seeds", strings.Join(addrs, ","),
+				"--max-memory", "32mb", "--data-dir", t.TempDir(), profile)))
+		}
+		clusterCmd(t, addrs[0], "wait", "--healthy", "--nodes", "2")
+
+		const keys = 200
+		for i := range keys {
+			set := "SET k" + strconv.Itoa(i) + " " + strings.Repeat("v", 4000)
+			contains(t, call(t, addrs[0], set)+call(t, addrs[1], set), "+OK")
+		}
+
+		limitFiles(t, nodes[1], 100<<10)
+		_ = nodes[1].cmd.Process.Signal(syscall.SIGTERM)
+		if code := exitCodeOf(nodes[1]); code != exitOK {
+			t.Errorf("%s: the exit code is %d", profile, code)
+		}
+		contains(t, nodes[1].stderr.String(), "WARN", "cannot save the entries; other nodes have them all")
+		if got := call(t, addrs[0], "DBSIZE"); got != ":"+strconv.Itoa(keys) {
+			t.Errorf("%s: the other node has %s keys", profile, got)
+		}
+
+		// The last node has nobody to hand them to.
+		limitFiles(t, nodes[0], 100<<10)
+		_ = nodes[0].cmd.Process.Signal(syscall.SIGTERM)
+		if code := exitCodeOf(nodes[0]); code != exitFailed {
+			t.Errorf("%s: the last node exits with %d", profile, code)
+		}
 	}
 }

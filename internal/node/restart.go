@@ -61,6 +61,8 @@ type warmNote struct {
 	Idle []uint64 `json:",omitempty"`
 	// Level is that of the process which made Report; missing up to release ea7e5b9.
 	Level feature.Level `json:",omitempty"`
+	// Farewells are missing up to release 108dd9a.
+	Farewells []handoff.Farewell `json:",omitempty"`
 }
 
 // previousBoot is the boot of the process that left the warm file; 0 if there is none.
@@ -147,7 +149,7 @@ func (n *Node) restore(took time.Duration) {
 		return
 	}
 	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle,
-		ClockBack: a.ClockBack > 0, Entries: a.Entries, Large: a.Entries > handoff.StepEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
+		Addrs: note.Addrs, Farewells: note.Farewells, ClockBack: a.ClockBack > 0, Entries: a.Entries, Large: a.Entries > handoff.StepEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
 	whole := slices.ContainsFunc(report.Parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
 	verifiable := n.eng.Now()-a.Stopped < handoff.KeepFor.Milliseconds() // later, the takers have forgotten their changes
 	n.warm = warmStart{restored: whole || (verifiable && a.Bytes > n.o.MaxMemory/leftOverShare), members: note.Addrs, noted: true}
@@ -219,6 +221,7 @@ func (n *Node) closeEngine() error {
 
 	o := engine.CloseOptions{Until: stalled, Steps: &n.saving.steps}
 	why, optional := "", false
+	handedOver := false // every entry is stored at another node
 	switch {
 	case n.discardEntries.Load():
 		why = "NOSAVE"
@@ -231,7 +234,8 @@ func (n *Node) closeEngine() error {
 	case !n.active.Load() && !n.hasMet() && n.warm.noted:
 		o.AsFound, o.Note = true, n.idleNote()
 	default:
-		note, saved := n.describe()
+		note, saved, spare := n.describe()
+		handedOver = n.handedOver.Load() && spare
 		// Even without entries, the note tells the other files who went on after this node.
 		optional = n.handedOver.Load() && saved.Len() == 0
 		o.Served = saved.Has
@@ -246,6 +250,9 @@ func (n *Node) closeEngine() error {
 	switch {
 	case optional:
 		n.log.Info("no entries are kept for the next start", "why", "the others have taken the slots over")
+		return nil
+	case err != nil && handedOver:
+		n.log.Warn("cannot save the entries; other nodes have them all, and the next start fetches them from there", "error", err)
 		return nil
 	case err != nil:
 		n.log.Error("the entries are lost", "error", err)
@@ -282,10 +289,29 @@ func (n *Node) hasMet() bool {
 	return shared(p.view) || slices.ContainsFunc(p.previous, shared)
 }
 
+// endedBy returns the members of p that are certainly gone by a later snapshot. One that has only fallen silent
+// may be serving on. p may be nil.
+func (p *published) endedBy(snap membership.Snapshot) (ended []handoff.Peer) {
+	if p == nil {
+		return nil
+	}
+
+	for _, m := range p.view.Members() {
+		i := slices.IndexFunc(snap.Members, func(now membership.Peer) bool { return now.ID == m.ID })
+		left := i < 0 && m.State == topology.Draining
+		refused := i >= 0 && snap.Members[i].Health == membership.Dead && snap.Members[i].Refused
+		if left || refused {
+			ended = append(ended, handoff.Peer{ID: m.ID, Boot: m.Boot})
+		}
+	}
+
+	return ended
+}
+
 // parting says how this process stands to its members when it stops.
 func (n *Node) parting(p *published) handoff.Parting {
 	sound := n.gate.Passed() // else it has stood still, and may be wrong about all of them
-	how := handoff.Parting{Together: n.control.Frozen(), Quiet: sound && !p.suspects()}
+	how := handoff.Parting{Together: n.control.Frozen(), Quiet: sound && !p.suspects(), StoodStill: !sound}
 	for _, m := range p.snap.Members {
 		if sound && !how.Quiet && m.Health == membership.Alive {
 			how.Reached = append(how.Reached, handoff.Peer{ID: m.ID, Boot: m.Boot})
@@ -295,19 +321,21 @@ func (n *Node) parting(p *published) handoff.Parting {
 }
 
 // describe ends all serving, and returns the note for the next process and the slots that it has.
-func (n *Node) describe() (note warmNote, saved *handoff.Set) {
+// spare says that other nodes have stored all of their entries.
+func (n *Node) describe() (note warmNote, saved *handoff.Set, spare bool) {
 	collect, giveBack := n.memory.bookToSave()
 	defer giveBack()
 	defer collect()
 	p := n.pub.Load()
-	report, seeking := n.barrier.Save(n.parting(p))
+	report := n.barrier.Save(n.parting(p))
 	saved = new(handoff.Set)
 	for _, part := range report.Parts {
 		saved.Add(part.Slot)
 	}
 	n.eng.TrimChanges(math.MaxInt64) // the report has them, and its encoding needs their memory
 	collect()
-	note = warmNote{ID: n.id, Cluster: n.o.ClusterName, Boot: n.boot, Report: report.Encode(), Seeking: seeking, Level: feature.Current}
+	note = warmNote{ID: n.id, Cluster: n.o.ClusterName, Boot: n.boot, Report: report.Encode(), Seeking: report.Seeking, Level: feature.Current,
+		Farewells: report.Farewells}
 	// Those that stop at the same moment may have left the latest View already.
 	for _, v := range append([]*topology.View{p.view}, p.previous...) {
 		for _, m := range v.Members() {
@@ -321,5 +349,5 @@ func (n *Node) describe() (note warmNote, saved *handoff.Set) {
 			}
 		}
 	}
-	return note, saved
+	return note, saved, report.Spare
 }

@@ -218,6 +218,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		again = end
 	}
 	t := handoff.TargetsOf(v)
+	t.Ended = old.endedBy(snap)
 	n.barrier.Adopt(t, p.suspects(), func() { n.pub.Store(p) })
 	n.transfer.Adopted(t)
 	n.inspector.Adopted(v)

@@ -191,7 +191,7 @@ func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrie
 		pending:   map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
-		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), born: now()},
+		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), born: now(), acquaintances: map[Peer]*acquaintance{}},
 		copies:   newCopies(count), inSync: map[uint16]syncedCopies{}, seals: map[uint16]seal{}, agreed: map[Peer]*agreement{},
 		leftOver: map[uint16]leftOver{}, reserved: map[uint16]time.Time{}, backups: map[uint16]backup{},
 	}
@@ -216,6 +216,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.endExports(func(taker Peer) bool {
 		return t.index(taker.ID) < 0 || (b.alive(taker) && !slices.Contains(t.Members, taker))
 	})
+	b.noteFates(t)
 	b.noteDepartures(t)
 	b.noteLostMembers(t)
 	b.noteLostStandIns(t)

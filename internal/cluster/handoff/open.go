@@ -43,6 +43,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	b.confirmBy(from, b.thereSince(inventory.Started, inventory.Roster))
 	b.confirmByFile(from, inventory.Roster)
 	b.hear(from, inventory)
+	b.hearFarewells(from, a.Farewells)
 	b.slots.RecentPurges(inventory.RecentPurges)
 	if b.unmerged == nil {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))
@@ -138,6 +139,7 @@ func (b *Barrier) parkReported() {
 func (b *Barrier) open(slots *Set) {
 	b.lastAsk++ // this node's own branches are continued by no other
 	b.found()
+	b.noteOpened(slots)
 	slots.Each(func(slot uint16) {
 		if b.slots.Serving(slot) && slices.ContainsFunc(b.unmerged[slot].parts, func(r reported) bool {
 			return r.Used() && (r.legacy || !b.history[slot].Continues(&r.History))

@@ -39,6 +39,7 @@ type Answer struct {
 	Reserves  []Range              // of Exports: slots whose entries stay as a reserve
 	Backups   []ExportedSlots      // see backupExport
 	Orphans   []ExportedSlots      // likewise, of vanished givers: orphan.go
+	Farewells []Farewell           // of its node's warm files that are not verified
 
 	took time.Duration // since the Ask left; the asker sets it
 	held time.Duration // likewise, since the givers were first asked to give these slots up; 0: they were not
@@ -147,12 +148,14 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		}
 	}
 	b.finalSync(q.From, &exported)
+	b.noteGrant(q.From, q.Ranges)
 	b.tellOfFile(inventory)
 	a := b.listExports(q, &pull, inventory)
 	a.Served = used.Ranges()
 	inventory.Now = b.millis() // last, or the asker would date the handovers later than its own first changes
 	if !q.Legacy {
 		a.Inventory = inventory
+		a.Farewells = b.openFarewells()
 	}
 	return a
 }

@@ -19,6 +19,8 @@ type Parting struct {
 	Together bool   // with all of its members, by one order
 	Quiet    bool   // it suspects none of them
 	Reached  []Peer // else, those that it does not suspect
+	// StoodStill says that it has not asked them since it last stood still, so it may be wrong about all of them.
+	StoodStill bool
 }
 
 // Save ends all serving for good, and describes the branches here for the next process of this node.
@@ -57,6 +59,11 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	}
 	fitIntoFile(r.Parts)
 	return r
+}
+
+// isSpare is Saved.Spare. Beside what was lent, a file has the branches that nobody has taken.
+func (b *Barrier) isSpare(saved *reconcile.Inventory) bool {
+	return !slices.ContainsFunc(saved.Parts, func(p reconcile.Part) bool { return !b.leftOver[p.Slot].safe })
 }
 
 // fileKeys bounds the changed keys in a warm file, whose note every release limits to 64 MiB.
@@ -138,6 +145,7 @@ func (b *Barrier) parkUnopened(suspects bool) {
 type Previous struct {
 	Self    Peer
 	Members []Peer   // the others of its last View
+	Addrs   []string // theirs, or none
 	Seeking bool     // see reconcile.Recorder.Seeking
 	Idle    []uint64 // the boots of processes after it, which served nothing and met nobody
 	// ClockBack says that the wall clock is behind its end, so that nothing tells how long ago that was.
@@ -145,6 +153,8 @@ type Previous struct {
 	// Large says that its entries, or the changes that others have listed, may be too many for one step.
 	Large   bool
 	Entries int64 // in its file
+
+	Farewells []Farewell // none up to release 108dd9a
 }
 
 // Restore parks the branches that the previous process has saved. Call it before the first Adopt.
@@ -152,6 +162,7 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	now := b.millis()
 	b.started, b.saved = r.Started, r.Now
 	b.fileStep = stepOfFile(was)
+	b.farewells = farewellsOf(was)
 	b.roster = rosterOf(r, was).Resuming(now)
 	if was.ClockBack {
 		b.roster = b.roster.AfterUnknownStop()

@@ -2,13 +2,30 @@ package handoff
 
 import "github.com/ringcache/ringcache/internal/cluster/reconcile"
 
-// Save is Barrier.Save. It also tells whether the node was still seeking its cluster.
-func (r *Runner) Save(how Parting) (_ *reconcile.Inventory, seeking bool) {
+// Saved is what a process leaves for the next one.
+type Saved struct {
+	*reconcile.Inventory
+	Farewells []Farewell
+	Seeking   bool // the node was still seeking its cluster
+	// Spare says that other nodes serve all of its slots, and have stored all of its entries.
+	Spare bool
+}
+
+// Save is Barrier.Save.
+func (r *Runner) Save(how Parting) Saved {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	inventory := r.b.Save(how)
 	inventory.Absent = r.rec.Absent()
-	return inventory, r.rec.Seeking()
+	return Saved{Inventory: inventory, Farewells: r.b.Farewells(inventory, how), Seeking: r.rec.Seeking(), Spare: r.b.isSpare(inventory)}
+}
+
+// Withheld is Barrier.Withheld.
+func (r *Runner) Withheld() (Set, []Awaited) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return r.b.Withheld()
 }
 
 // Restore is Barrier.Restore. The nodes that the previous process had or missed are waited for.

@@ -32,6 +32,9 @@ type Targets struct {
 	Hash    uint64         // two Targets with one hash are equal
 	Members []Peer         // live members, the node itself among them
 	Owner   []uint16       // per slot an index into Members, or NoOwner
+	// Ended are the members of the targets before that are gone for certain: they have left, or their ports
+	// refuse connections. Hash does not cover them.
+	Ended []Peer
 }
 
 // TargetsOf extracts the targets of a View.

@@ -28,6 +28,11 @@ type verifier struct {
 	older int64
 	saved int64 // when the previous process of this node wrote its file
 
+	acquaintances map[Peer]*acquaintance // see farewell.go
+	everServed    Set                    // see Farewell.Served
+	farewells     []Farewell             // of this node's earlier processes, the latest last
+	heard         []Farewell             // of the other nodes, for open stops
+
 	born     time.Time // when this process began
 	healed   time.Time // when a process last became a member that had been taken for ended
 	objected time.Time // when a member last refused the slots that this node was serving
@@ -180,8 +185,12 @@ func (b *Barrier) verifyStops(allAgreed bool) {
 	if last := b.roster.Last; last.Back != 0 && witness(last) {
 		b.roster = b.roster.Unbroken()
 	}
-	complete := allAgreed && b.owning && b.later.Empty() && len(b.unasked)+len(b.partial) == 0 && !b.carriesFile(&b.gained)
-	b.roster = b.roster.Verify(b.millis(), witness, complete)
+	b.roster = b.roster.Verify(b.millis(), witness, allAgreed && b.hasAllBranches())
+}
+
+// hasAllBranches tells whether the members' branches of this node's slots are here, once they have agreed to the present Asks.
+func (b *Barrier) hasAllBranches() bool {
+	return b.owning && b.later.Empty() && len(b.unasked)+len(b.partial) == 0 && !b.carriesFile(&b.gained)
 }
 
 // stoppedAt is when a process stopped, as far as this one knows.
@@ -196,6 +205,9 @@ func (b *Barrier) stoppedAt(s reconcile.Stop) int64 {
 // members must have been merged. That is not so in a slot that has got another owner: nobody was asked for it.
 func (b *Barrier) revealVerified() {
 	b.unrevealed = false
+	complete := b.hasAllBranches()
+	vouched := vouching{b: b, excuses: map[uint64][]excuse{}}
+
 	for slot := range b.fading {
 		if b.history[slot].Unverified.Due == 0 || !b.slots.Serving(slot) {
 			continue
@@ -204,7 +216,14 @@ func (b *Barrier) revealVerified() {
 			b.unrevealed = true
 			continue
 		}
-		if h, ok := b.history[slot].Verified(b.roster, b.millis()); ok {
+
+		h, ok := b.history[slot].Verified(b.roster, b.millis())
+		if !ok && b.millis() < h.Unverified.Due && vouched.clears(slot, &h) {
+			ok = complete
+			b.unrevealed = b.unrevealed || !complete
+			h.Unverified = reconcile.Unverified{}
+		}
+		if ok {
 			b.setHistory(slot, &h)
 		}
 	}

@@ -3,6 +3,7 @@ package handoff
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,7 +28,8 @@ import (
 //	   [BACKUP <process of the giver> <ranges> ...] [ORPHAN <process of the giver> <ranges> ...]
 //	   [SEALED <ranges> <slot>:<key in base64> ...]
 //
-// SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
+// SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory,
+// and then the Farewells in JSON, if there are any.
 
 // maxLine is up to which length an OK is a simple string: a peer reads lines of 64 KiB.
 const maxLine = 60 << 10
@@ -104,6 +106,12 @@ func (a *Answer) Write(w *resp.Writer) {
 		w.Simple("READY")
 	case !a.Agreed:
 		w.Error(replycode.NotYet + " " + a.Why)
+	case a.Inventory != nil && len(a.Farewells) > 0:
+		farewells, _ := json.Marshal(a.Farewells) // all of their values can be encoded
+		w.Array(3)
+		w.BulkString(text)
+		w.Bulk(a.Inventory.Encode())
+		w.Bulk(farewells)
 	case a.Inventory != nil:
 		w.Array(2)
 		w.BulkString(text)
@@ -160,6 +168,9 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	if v.Kind == resp.Array && len(v.Elems) >= 2 {
 		if a.Inventory, err = reconcile.Decode(v.Elems[1].Str); err != nil {
 			return Answer{}, err
+		}
+		if len(v.Elems) > 2 && json.Unmarshal(v.Elems[2].Str, &a.Farewells) != nil {
+			a.Farewells = nil // without them, entries only stay withheld
 		}
 		v = v.Elems[0]
 	}

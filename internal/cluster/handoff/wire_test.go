@@ -17,6 +17,8 @@ func TestAgreementRoundTrip(t *testing.T) {
 		{Long: true},
 		{Long: true, Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}}},
 		{Served: some, Inventory: &reconcile.Inventory{Now: 9, Parts: []reconcile.Part{{Slot: 5}}}},
+		{Inventory: &reconcile.Inventory{Now: 9}, Farewells: []Farewell{{Self: Peer{nodeID(1), 7}, Served: some,
+			Members: []Parted{{Peer: Peer{nodeID(2), 1<<64 - 1}, Addr: "b:7001", Over: true, Successor: 1<<64 - 2, Taken: more}}}}},
 		{Exports: []ExportedSlots{{Ask: 7, Ranges: some}}},
 		{Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}, {Ask: 18446744073709551615, Ranges: more}}},
 		{Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some}},

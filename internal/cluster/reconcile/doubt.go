@@ -50,7 +50,7 @@ func (h History) Resumed(stop uint64, written, now int64) History {
 
 // Verified returns h with its entries cleared, and true, if a roster awaits none of their stops.
 func (h History) Verified(r *Roster, now int64) (History, bool) {
-	if now >= h.Unverified.Due || slices.ContainsFunc(h.Unverified.Stops, r.withholds) {
+	if now >= h.Unverified.Due || slices.ContainsFunc(h.Unverified.Stops, r.Withholds) {
 		return h, false
 	}
 	h.Unverified = Unverified{}

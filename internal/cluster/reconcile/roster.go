@@ -137,14 +137,14 @@ func (r *Roster) Awaits(process uint64) bool {
 	return len(r.Open) >= maxStops || slices.ContainsFunc(r.Open, func(s Stop) bool { return s.Process == process })
 }
 
-// withholds tells whether the entries that a process has saved must not be served yet.
-func (r *Roster) withholds(process uint64) bool {
+// Withholds tells whether the entries that a process has saved must not be served yet.
+func (r *Roster) Withholds(process uint64) bool {
 	return r.Awaits(process) && !slices.Contains(r.Quorate, process)
 }
 
 // WithholdsAny tells whether the entries of some open stop must not be served yet.
 func (r *Roster) WithholdsAny() bool {
-	return slices.ContainsFunc(r.Open, func(s Stop) bool { return r.withholds(s.Process) })
+	return slices.ContainsFunc(r.Open, func(s Stop) bool { return r.Withholds(s.Process) })
 }
 
 // Stopping returns the roster for the warm file of a process. What it has seen end counts

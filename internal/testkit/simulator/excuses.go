@@ -10,6 +10,7 @@ const (
 
 	lostUncopied
 	lostUnsaved
+	lostBeforeTakeover
 	lostInFlight
 	lostCopyFaded
 	lostUnsparedAfterCrash
@@ -82,6 +83,7 @@ const (
 var excuses = [...]terms{
 	lostUncopied:           {"a node crashed before a copy was due", uncopied, untilWritten, crashCopies},
 	lostUnsaved:            {"a node stopped, and neither saved nor handed over", servedByNoOther, untilWritten, caveats},
+	lostBeforeTakeover:     {"all nodes stopped before the copies of a lost one took over", unfiled, untilWritten, verifying},
 	lostInFlight:           {"a node was lost while the write was under way", oneValue, untilWritten, caveats},
 	lostCopyFaded:          {"its owner crashed five minutes ago under fade, or it is an edit of a fading entry", oneValue, untilOverwritten, crashCopies},
 	lostUnsparedAfterCrash: {"a burst filled the change log after a crash, under fade", orphanedSlots, untilOverwritten, oldValues},
@@ -177,6 +179,9 @@ var (
 	}}
 	filed = scope{"values that are only in warm files", func(_ occasion, _ *key, v *change) bool {
 		return v.filed
+	}}
+	unfiled = scope{"values that are in no warm file", func(_ occasion, _ *key, v *change) bool {
+		return !v.filed
 	}}
 	expiring = scope{"values with a TTL", func(_ occasion, k *key, v *change) bool {
 		return v.ttl > 0 || len(k.renewalsOf(v)) > 0

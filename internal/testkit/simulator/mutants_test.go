@@ -24,6 +24,22 @@ type mutant struct {
 
 var mutants = []mutant{
 	{
+		name:    "a silent node passes for one that has ended",
+		file:    "../node/restart.go",
+		right:   "membership.Dead && snap.Members[i].Refused",
+		wrong:   "membership.Dead",
+		script:  "blackout-beside-a-cut-off-node",
+		finding: "old",
+	},
+	{
+		name:    "a saver vouches for slots that it has handed to the missing node",
+		file:    "handoff/missing.go",
+		right:   "SetOf(f.Served).Without(SetOf(m.Taken))",
+		wrong:   "SetOf(f.Served)",
+		script:  "blackout-without-the-last-node",
+		finding: "old",
+	},
+	{
 		name:    "a replica of any age answers",
 		file:    "../node/replica_read.go",
 		right:   "CurrentWithin(of, age)",

@@ -29,6 +29,8 @@ var verbs = map[string]verb{
 	"rotate":   {"SITE", 1, (*world).rotate},
 	"link":     {"add|pause|resume|remove", 1, (*world).changeLink},
 
+	"blackout": {"NODE [by=kill|silent|cut|respawn|away|unsaved] [after=DURATION] [apart=DURATION] [save=yes|no] [empty=yes|no]", 1, (*world).blackOut},
+
 	"backup":   {"NODE", 1, (*world).backUp},
 	"rollback": {"NODE", 1, (*world).rollBack},
 	"clone":    {"NODE NODE", 2, (*world).clone},
