@@ -92,13 +92,27 @@ func copiesLine(w io.Writer, c controlapi.Copies) {
 		yes(c.OfReads() >= 0, " and "+percentText(c.OfReads())+" of the reads"))
 }
 
+// withheldText describes the saved entries that read as absent; "" if there are none.
+func withheldText(s *controlapi.Status) string {
+	const advice = "; see `ringcache cluster trust --help`"
+
+	switch {
+	case s.Withheld.Slots > 0:
+		return s.Withheld.String() + advice
+	case s.Fading.WithheldSlots > 0: // an earlier release tells no more
+		return fmt.Sprintf("%d slots: saved entries are not served until a missing node is back", s.Fading.WithheldSlots) + advice
+	}
+
+	return ""
+}
+
 // troubleLines prints what may be amiss in any state.
 func troubleLines(w io.Writer, s *controlapi.Status) {
 	if n := s.Fading.Slots; n > 0 {
 		fmt.Fprintf(w, "fading\t%d slots: entries that may be old go within ten minutes\n", n)
 	}
-	if n := s.Fading.WithheldSlots; n > 0 {
-		fmt.Fprintf(w, "withheld\t%d slots: saved entries are not served until a missing node is back; see `ringcache cluster trust --help`\n", n)
+	if text := withheldText(s); text != "" {
+		fmt.Fprintf(w, "withheld\t%s\n", text)
 	}
 	if n := s.Fading.AgeingSlots; n > 0 {
 		fmt.Fprintf(w, "fading\t%d slots: entries that a linked cluster may have changed go within ten minutes\n", n)

@@ -18,6 +18,7 @@ import (
 type waitGoal struct {
 	healthy    bool
 	replicated bool
+	verified   bool
 	nodes      int
 	patience   controlapi.Patience
 }
@@ -27,8 +28,10 @@ func (g *waitGoal) missing(s *controlapi.Status, waited time.Duration) string {
 	switch {
 	case s.Owners < g.nodes:
 		return fmt.Sprintf("%d of %d nodes own slots", s.Owners, g.nodes)
-	case s.State != controlapi.StateOK && (g.healthy || g.replicated || g.nodes == 0):
+	case s.State != controlapi.StateOK && (g.healthy || g.replicated || g.verified || g.nodes == 0):
 		return s.State + ": " + strings.Join(s.Problems, "; ")
+	case g.verified && withheldText(s) != "":
+		return "withheld: " + withheldText(s)
 	}
 	return g.patience.Awaits(s.Absent, waited)
 }
@@ -40,6 +43,8 @@ func newClusterWait() *cobra.Command {
 		Long: `Wait until the cluster is healthy or has enough nodes. --healthy, the default, waits for
 the state ok: all members answer and agree, every slot is served, and nothing is moving.
 --replicated also waits until the replicas are complete: use it between two restarts.
+--verified also waits until no saved keys are withheld: use it after a stop of all nodes.
+Without it, withheld keys are only a warning.
 
 Without --nodes it also waits for a member that has stopped and may be restarting: while
 a node runs at its address, and otherwise for 30 s after it went or half the timeout. It
@@ -52,6 +57,7 @@ On a timeout the exit code is 1 and the reason is printed to standard error.`,
 	timeout := time.Minute
 	cmd.Flags().BoolVar(&goal.healthy, "healthy", false, "wait until the state is ok")
 	cmd.Flags().BoolVar(&goal.replicated, "replicated", false, "wait until the state is ok and all replicas are complete")
+	cmd.Flags().BoolVar(&goal.verified, "verified", false, "wait until the state is ok and no saved keys are withheld")
 	cmd.Flags().IntVar(&goal.nodes, "nodes", 0, "wait until at least this many members own slots")
 	cmd.Flags().DurationVar(&goal.patience.Absence, "absence", controlapi.ReturnWithin, "wait for a stopped member until it has been gone this long; 0: not at all")
 	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "give up after this time")
@@ -75,6 +81,9 @@ On a timeout the exit code is 1 and the reason is printed to standard error.`,
 			for _, a := range s.Absent {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s went %v ago and has not come back; to wait for it, give --nodes\n", a.Addr, a.Ago())
 			}
+		}
+		if text := withheldText(&s); text != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: withheld: %s; to fail on that, give --verified\n", text)
 		}
 		return output.print(cmd.OutOrStdout(), s, func(w io.Writer) {
 			fmt.Fprintf(w, "%s\t%d node%s\t%d slots served\n", s.State, s.Members, yes(s.Members != 1, "s"), s.SlotsServed)

@@ -37,7 +37,7 @@ func (n wiring) openHistory() service.Service {
 		Now: n.clock.Millis, Members: h.memberLister(), Sample: h.sampler(), Changes: n.control.OwnChanges, Record: n.Record, SparedBound: n.sparedBound,
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
 		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, AfterCrash: n.afterCrash(),
-		ReplicaMemory: n.o.Engine.ReplicaShare})
+		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare})
 
 	return h
 }

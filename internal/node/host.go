@@ -92,6 +92,7 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	f.Version = n.o.Release
 	f.UnsteadyMS = n.health.steadiness.remaining(n.clock.Now()).Milliseconds()
 	f.Removals = n.removals()
+	f.Withheld = n.withheld()
 	f.Replicas = n.o.Replicas
 	f.AfterCrash = n.afterCrash()
 	f.Copies = n.copies.measuredCopies()

@@ -97,7 +97,8 @@ func Run(ctx context.Context, src Source, o Options) {
 		s.notes = notes{}
 		_ = json.Unmarshal(before, &s.notes) // none yet
 		s.announce(p)
-		for _, f := range live.found { // a slow database brings other warnings, which must not hide these
+		withheld := slices.DeleteFunc(slices.Clone(p.Also), func(f diagnose.Finding) bool { return f.Cause != diagnose.CauseWithheld })
+		for _, f := range slices.Concat(live.found, withheld) { // a slow database or a lost node brings other warnings, which must not hide these
 			alone := *p
 			alone.TopFinding = f
 			s.announce(&alone)

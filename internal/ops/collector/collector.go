@@ -48,8 +48,9 @@ type Options struct {
 	Sample   func(*history.Values)
 	Changes  func() []controlapi.Change // that run at this node
 	Record   func(event.Event)
-	Links    func() []controlapi.Link // as this node sees them; may be nil
-	Fading   func() controlapi.Fading // at this node; may be nil
+	Links    func() []controlapi.Link   // as this node sees them; may be nil
+	Fading   func() controlapi.Fading   // at this node; may be nil
+	Withheld func() controlapi.Withheld // likewise
 	Subjects []Subject
 	// Ask asks another member about one of Topics.
 	Ask func(ctx context.Context, addr, topic string, words ...string) (resp.Value, error)

@@ -66,6 +66,9 @@ func (s *Service) status() diagnose.Status {
 	if s.o.Fading != nil {
 		st.Fading = s.o.Fading()
 	}
+	if s.o.Withheld != nil && st.Fading.WithheldSlots > 0 {
+		st.Withheld = s.o.Withheld()
+	}
 	if s.o.Links != nil {
 		st.Links = diagnose.LinksOf(s.o.Links(), s.o.Now())
 	}

@@ -114,8 +114,9 @@ type Status struct {
 	Changes []change `json:"changes,omitempty"`
 	Links   []Link   `json:"links,omitempty"`
 
-	Fading    controlapi.Fading `json:"fading,omitzero"`
-	StartedMS int64             `json:"started_ms,omitempty"` // of its process; 0 from earlier releases
+	Fading    controlapi.Fading   `json:"fading,omitzero"`
+	Withheld  controlapi.Withheld `json:"withheld,omitzero"`
+	StartedMS int64               `json:"started_ms,omitempty"` // of its process; 0 from earlier releases
 
 	// SparedBound is the value of spared-collections while collections are near it, and otherwise 0.
 	SparedBound int64 `json:"spared_bound,omitempty"`

@@ -83,6 +83,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s.chooseDatabase()
 	s.compare()
 	s.Capacity, s.Summaries, s.Events = s.capacity(), s.summaries(), latest(s.events, shownEvents)
+	s.Withheld = s.withheld()
 	// The rules need all of the above, and the timeline needs their top finding.
 	s.judge()
 	s.tell()

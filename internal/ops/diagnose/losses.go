@@ -166,14 +166,8 @@ func (s *draft) fading() (sum controlapi.Fading) {
 }
 
 func slotsFade(s *draft) *Finding {
-	if n := s.Fading.WithheldSlots; n > 0 && slices.ContainsFunc(s.all, s.withholdsForLong) {
-		f := finding(Warning, 0, say("Saved entries wait for a node that has not come back", "已保存的条目正在等待尚未恢复的节点"))
-		f.detail(say("{0} slots withhold entries from warm files: a node that was running at the stop may have changed them.",
-			"{0} 个槽暂不返回热启动文件中的条目：停机时仍在运行的节点可能修改过它们。", number(int64(n))))
-		return s.withDatabase(f.step(say("Start the missing node with its data directory, or the entries go after an hour. If it is lost and took no writes after the others, trust them.",
-			"请使用原数据目录启动缺失的节点，否则这些条目将在一小时后移除。若该节点已丢失，且在其他节点停止后未处理写入，可直接信任这些条目。"), s.ringcache("cluster trust")))
-	}
-	if s.Fading.Slots+s.Fading.AgeingSlots == 0 {
+	withholds := slices.ContainsFunc(s.found, func(f Finding) bool { return f.Cause == CauseWithheld })
+	if s.Fading.Slots+s.Fading.AgeingSlots == 0 || withholds {
 		return nil
 	}
 	f := finding(Info, 0, say("Entries that may be old are being removed", "可能过时的条目正在被逐步移除"))

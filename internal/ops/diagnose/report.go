@@ -37,8 +37,9 @@ type ClusterReport struct {
 	Capacity Capacity `json:"capacity"`
 	Links    []Link   `json:"links"` // to other clusters, by name
 
-	Fading controlapi.Fading `json:"fading"`
-	Losses []controlapi.Loss `json:"losses"` // of the last hour, the latest first
+	Fading   controlapi.Fading   `json:"fading"`
+	Withheld controlapi.Withheld `json:"withheld"`
+	Losses   []controlapi.Loss   `json:"losses"` // of the last hour, the latest first
 
 	Changes    []controlapi.Change `json:"changes"`     // that run
 	Summaries  []ChangeSummary     `json:"reports"`     // latest first

@@ -46,6 +46,7 @@ var rules = []rule{
 	{name: "logins", member: logins},
 	{name: "degraded", member: degraded},
 	{name: "twin_unheard", cluster: twinUnheard},
+	{name: "fading", cluster: entriesWithheld}, // before the misses that it causes
 	{name: "misses", cluster: misses},
 	{name: "gauge", cluster: gauge},
 	{name: "errors", cluster: errorReplies},

@@ -74,6 +74,7 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
 	}
+	s.Withheld.SetShare(s.Keys)
 	s.HitRatio = ratio(s.HitsPerSecond, s.MissesPerSecond)
 	s.State = StateOK
 	moving := s.Joining+s.Draining+s.SlotsOpening+s.SlotsReleasing+s.Changes > 0 || s.SlotsServed < ring.Slots && s.Unreachable == 0
@@ -114,6 +115,7 @@ func addFigures(s *Status, f *Figures) {
 	s.SlotsOpening += f.Opening
 	s.SlotsReleasing += f.Releasing
 	s.Keys += f.Keys
+	s.Withheld.Add(f.Withheld)
 	s.Copies.Add(f.Copies)
 	s.Bytes += f.Bytes
 	s.MemoryLimit += f.MemoryLimit

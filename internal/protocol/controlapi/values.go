@@ -66,6 +66,8 @@ type Status struct {
 	Changes int  `json:"changes"` // that run
 	Paused  bool `json:"paused"`  // some member's migrations are paused
 
+	Withheld Withheld `json:"withheld"` // has no bearing on the state
+
 	// These have no bearing on the state. All but Absent are from the console's latest cluster report.
 	Absent  []Absent      `json:"absent"`
 	Fading  Fading        `json:"fading"`
@@ -187,6 +189,7 @@ type Figures struct {
 	MachineMemory int64  `json:"machine_memory"` // bytes, whatever a container's limit is
 
 	Removals Removals `json:"removals"` // zero up to release ea7e5b9
+	Withheld Withheld `json:"withheld"` // zero up to release 108dd9a
 
 	// Both are empty up to release 31a23990.
 	Classes []ClassUse     `json:"classes"`

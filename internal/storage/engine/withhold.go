@@ -1,5 +1,10 @@
 package engine
 
+import (
+	"iter"
+	"math"
+)
+
 // A slot can withhold the entries that were written before a time: they may be out of date, and
 // it is not known yet which. To whoever is served they are absent, but they stay in memory, so
 // that they can be served again or handed to the slot's next owner. The change log tells them
@@ -78,4 +83,52 @@ func (s *shard) dropWithheld(slot uint16) {
 			s.remove(slot, f.h, f.l, EventInvalidate)
 		}
 	}
+}
+
+// The sample of WithheldKeys. It is taken every second while anything is withheld.
+const (
+	withheldSampleSlots = 64
+	withheldSampleKeys  = 256 // of one slot, about
+)
+
+// WithheldKeys estimates how many entries of some served slots are withheld. The others were written since.
+func (e *Engine) WithheldKeys(slots iter.Seq[uint16]) int64 {
+	var used []uint16
+	var keys int64
+	for slot := range slots {
+		if n := e.SlotStats(slot).Keys; n > 0 {
+			used = append(used, slot)
+			keys += n
+		}
+	}
+
+	var sampled, withheld float64
+	for i := 0; i < len(used); i += 1 + (len(used)-1)/withheldSampleSlots {
+		n, share := e.withheldShare(used[i])
+		sampled += float64(n)
+		withheld += float64(n) * share
+	}
+	if sampled == 0 {
+		return 0
+	}
+
+	return int64(math.Round(float64(keys) * withheld / sampled))
+}
+
+func (e *Engine) withheldShare(slot uint16) (keys int64, share float64) {
+	s, st := e.hold(slot)
+	defer s.unlock()
+
+	seen := 0
+	withheld := 0
+	for at := uint64(0); at < scanEnd && seen < withheldSampleKeys; {
+		at = s.from(slot, at, func(_ loc, r record, _ uint64) {
+			seen++
+			if s.withholdsRecord(r) {
+				withheld++
+			}
+		})
+	}
+
+	return st.keys, float64(withheld) / float64(max(seen, 1))
 }

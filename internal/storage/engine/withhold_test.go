@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -90,5 +91,18 @@ func TestWriteIsServedWhenTheListIsFull(t *testing.T) {
 	}
 	if got := valueIn(e, "lock"); got != "mine" || e.SlotStats(0).Keys != 1 {
 		t.Errorf("the new key is %s, beside %d others", got, e.SlotStats(0).Keys-1)
+	}
+}
+
+func TestWithheldKeysLeaveOutWhatWasWrittenSince(t *testing.T) {
+	e := withholding(t)
+	for _, key := range []string{"old0", "old1", "new"} {
+		if err := e.Set(0, []byte(key), []byte("written since"), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got := e.WithheldKeys(slices.Values([]uint16{0, 1})); got != 8 {
+		t.Errorf("%d keys count as withheld, want 8", got)
 	}
 }
