@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/missreason"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -44,6 +45,8 @@ type Node interface {
 	Rebuild(wait bool)
 	// FillFigures adds what only the node knows; with probe it also tries its connections.
 	FillFigures(f *controlapi.Figures, probe bool)
+	// SharedSettings returns the values in force of the settings that must be the same on all members.
+	SharedSettings() []setting.Shared
 	SetWeight(weight float64) error
 	// Stay makes the next stop hand nothing over, and ForgetEntries leave no entries behind.
 	Stay()

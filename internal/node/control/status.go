@@ -21,11 +21,14 @@ func (s *Service) status() controlapi.Status {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.o.Summarize(&st) })        // ends with one round of questions
 	wg.Go(func() { absent = s.absent(events) }) // ends within knockWait
+	var settings toldSettings
+	wg.Go(func() { settings = s.askSettings(v.Members()) }) // ends with one round of questions
 	nodes := s.probedNodes()
 	wg.Wait()
 	digest := s.pins.Digest()
 	st.Absent = absent
 	st.Judge(nodes, hex(digest))
+	st.NoteDifferences(s.differences(nodes, settings))
 	st.Recall(nodes, events, s.o.Now())
 	return st
 }

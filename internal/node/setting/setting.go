@@ -66,6 +66,8 @@ type Key struct {
 	Usage   string // lower case, without a full stop
 	Example string // a realistic value
 	Secret  bool   // never printed
+	// UnlessSame says what goes wrong unless all members of a cluster have the same value. If it is "", they may differ.
+	UnlessSame string
 	Kind
 
 	// A range protects against mistakes in text, so a Go program may exceed it unless
@@ -107,13 +109,18 @@ func (k *Key) Env() string {
 
 // Help is the usage together with the allowed values, for flags.
 func (k *Key) Help() string {
+	usage := k.Usage
+	if k.UnlessSame != "" {
+		usage += "; must be the same on all nodes"
+	}
+
 	switch {
 	case len(k.Choices) > 0:
-		return k.Usage + " (" + strings.Join(k.Choices, ", ") + ")"
+		return usage + " (" + strings.Join(k.Choices, ", ") + ")"
 	case k.Limit != "" && k.Type != "text":
-		return k.Usage + " (" + k.Limit + ")"
+		return usage + " (" + k.Limit + ")"
 	}
-	return k.Usage
+	return usage
 }
 
 // WithDefaults returns v with its zero fields set. Applying it twice changes nothing.

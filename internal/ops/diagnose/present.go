@@ -19,7 +19,7 @@ const (
 
 // OfStatus returns the findings that follow from a status, the weightiest first.
 func OfStatus(status *controlapi.Status, connection string) []Finding {
-	return append(ofState(status, connection), ofQuotas(status.Classes, connection)...)
+	return slices.Concat(ofState(status, connection), ofQuotas(status.Classes, connection), ofSettings(status.Differing, connection))
 }
 
 // ofState returns a finding if the status is degraded. History shows neither a disagreement nor a

@@ -1,12 +1,8 @@
 package controlapi
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -80,52 +76,18 @@ const (
 	AfterCrashKeep = "keep"
 )
 
-// judgeCopies accounts for members that do not replicate as the others do.
+// judgeCopies accounts for members that have no replicas while others do.
 func (s *Status) judgeCopies(nodes []Node) {
-	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Answers && n.Figures.Replicas > 0 }) {
+	if !slices.ContainsFunc(nodes, hasReplicas) {
 		return
 	}
 
-	byReplicas := map[string][]string{}
-	byAfterCrash := map[string][]string{}
 	for i := range nodes {
-		n := &nodes[i]
-		if !n.Answers {
-			continue
-		}
-
-		choice := cmp.Or(n.Figures.AfterCrash, "a release without it")
-		byAfterCrash[choice] = append(byAfterCrash[choice], n.Addr)
-		if n.Figures.AfterCrash == "" { // nor does that release tell its replicas
-			continue
-		}
-
-		count := strconv.Itoa(n.Figures.Replicas)
-		byReplicas[count] = append(byReplicas[count], n.Addr)
-		if n.Figures.Replicas == 0 {
+		// A release without after-crash does not tell its replicas either.
+		if n := &nodes[i]; n.Answers && n.Figures.AfterCrash != "" && n.Figures.Replicas == 0 {
 			s.Copies.AddUnreplicated(n.Figures.Keys)
 		}
 	}
-
-	s.noteDifference("replicas", byReplicas, "a key has only as many as its owner asks for")
-	s.noteDifference("after-crash", byAfterCrash, "copies outlast a crash only where it is keep")
 }
 
-// noteDifference warns if a setting has more than one value, each with the addresses of its members.
-func (s *Status) noteDifference(setting string, byValue map[string][]string, effect string) {
-	if len(byValue) < 2 {
-		return
-	}
-
-	var groups []string
-	for _, value := range slices.Sorted(maps.Keys(byValue)) {
-		addrs := byValue[value]
-		group := value + " on " + addrs[0]
-		if len(addrs) > 1 {
-			group += fmt.Sprintf(" and %d more", len(addrs)-1)
-		}
-		groups = append(groups, group)
-	}
-
-	s.Notes = append(s.Notes, "members differ in "+setting+" ("+strings.Join(groups, "; ")+"): "+effect)
-}
+func hasReplicas(n Node) bool { return n.Answers && n.Figures.Replicas > 0 }

@@ -61,24 +61,18 @@ func (r Rules) Summary() RulesSummary {
 	return sum
 }
 
-// judgeRules notes members that follow other rules than their peers, or than their own files say.
+// judgeRules notes members that follow other rules than their own files say.
 func (s *Status) judgeRules(nodes []Node) {
 	for _, setting := range []string{SettingClasses, SettingProtect, SettingCompress, SettingHotKeys} {
-		byDigest := map[string][]string{}
 		overruledAt := ""
 
 		for i := range nodes {
 			n := &nodes[i]
-			sum, known := n.rules(setting)
-			if known {
-				byDigest[sum.Digest] = append(byDigest[sum.Digest], n.Addr)
-			}
-			if sum.Overruled > 0 {
+			if sum, _ := n.rules(setting); sum.Overruled > 0 {
 				overruledAt = n.Addr
 			}
 		}
 
-		s.noteDifference(setting, byDigest, "each follows its own; give all the same setting and release")
 		if overruledAt != "" {
 			s.Notes = append(s.Notes, fmt.Sprintf("a command overrules a part of %s, as on %s: `ringcache config rules` shows which", setting, overruledAt))
 		}

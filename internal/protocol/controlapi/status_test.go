@@ -52,6 +52,7 @@ func judged(figures ...Figures) Status {
 
 	s := Status{View: figures[0].View, SlotsOwned: ring.Slots}
 	s.Judge(nodes, figures[0].PinsDigest)
+	s.NoteDifferences(Differences([]SharedSetting{{Name: "replicas"}, {Name: "after-crash"}}, nodes, nil))
 
 	return s
 }

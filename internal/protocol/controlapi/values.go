@@ -57,6 +57,8 @@ type Status struct {
 	Copies  Copies  `json:"copies"`
 	Classes []Class `json:"classes"`
 
+	Differing []string `json:"differing"` // settings that must be the same on all members, and are not
+
 	CommandsPerSecond float64 `json:"commands_per_second"`
 	HitsPerSecond     float64 `json:"hits_per_second"`
 	MissesPerSecond   float64 `json:"misses_per_second"`

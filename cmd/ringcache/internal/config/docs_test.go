@@ -50,6 +50,9 @@ func Markdown() string {
 		} else {
 			row("default", "`"+k.Default+"`")
 		}
+		if k.UnlessSame != "" {
+			b.WriteString("- must be the same on all nodes\n")
+		}
 		example := "`" + k.Name + ": " + k.Example + "`"
 		if k.Name == "replicas" { // by itself it gives copies that fade, which few expect
 			example += " with `after-crash: keep`"
@@ -90,6 +93,8 @@ counts as unset. Variables that Kubernetes sets for a service called
 **Durations** need a unit: ` + "`500ms`, `5s`, `2m`" + `. **Lists** are comma-separated, in YAML
 also a sequence. Secrets are better kept in the file or the environment than in a
 flag, which other users of the machine can see.
+
+**Settings that must be the same on all nodes** say so below. ` + "`cluster status`" + ` and a joining node's log name each that differs.
 
 **Secrets from files.** Every secret has a second key that names a file with its value, as in
 ` + "`password-file`, `--cluster-secret-file` or `RINGCACHE_PASSWORD_FILE`" + `. The file is read at the start
