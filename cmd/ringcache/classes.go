@@ -121,6 +121,12 @@ func classNotes(w io.Writer, report classReport) {
 			fmt.Fprintf(w, "\n%s is at its quota, beyond which its least recently used keys can be evicted or lose their replicas.\n"+
 				"Set it again with a larger quota. Its replicas must also fit into replica-memory.\n", c.Use.Name)
 		}
+		if c.Unused() {
+			fmt.Fprintf(w, "\n%s matches no key. Compare its patterns with the names of your keys; docs/develop/frameworks.md lists those of sessions.\n", c.Use.Name)
+		}
+		for _, note := range c.Notes() {
+			fmt.Fprintf(w, "\nnote: %s\n", note)
+		}
 	}
 
 	// All classes shrink alike, so the first speaks for the others.
@@ -135,7 +141,11 @@ func classNotes(w io.Writer, report classReport) {
 func classLines(w io.Writer, classes []controlapi.Class) {
 	for _, c := range classes {
 		u := c.Use
+		remarks := yes(c.AtQuota, "; at its quota on "+c.Fullest) +
+			yes(u.UsualQuota > 0 && u.Quota > u.UsualQuota+u.UsualQuota/100, "; grown from "+bytesText(u.UsualQuota)+" for an absent member") +
+			yes(c.Unused(), "; it matches no key, so it protects nothing (`ringcache classes` shows its patterns)")
+
 		fmt.Fprintf(w, "class\t%s: %s, replicas %s, %d evicted%s\n", u.Name, memoryText(u.Bytes, u.Quota), bytesText(u.ReplicaBytes),
-			u.Evicted, yes(c.AtQuota, "; at its quota on "+c.Fullest))
+			u.Evicted, remarks)
 	}
 }

@@ -112,6 +112,9 @@ func (r *rollingRestart) check() error {
 		fmt.Fprintf(r.cmd.OutOrStdout(), "%s runs %s; %s is %s\n", addr, check.Version, check.Binary, check.Next)
 		if check.HandoverMS > 0 {
 			fmt.Fprintf(r.cmd.OutOrStdout(), "%s hands its slots over first\n", addr)
+			for _, warning := range controlapi.AbsenceWarnings(r.members, addr) {
+				fmt.Fprintln(r.cmd.ErrOrStderr(), "warning:", warning)
+			}
 		}
 		if check.Warning != "" {
 			fmt.Fprintf(r.cmd.ErrOrStderr(), "warning: %s: %s\n", addr, check.Warning)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/ringcache/ringcache/internal/node/classrules"
+	"github.com/ringcache/ringcache/internal/node/quotas"
 	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/node/setting"
@@ -22,11 +23,13 @@ type keyRules struct {
 	hotKeys  rulestore.Setting[hotkey.Rule]
 
 	catalog rulestore.Catalog
+	quotas  *quotas.Service // of the classes
 }
 
 func (k *keyRules) configure(r setting.Rules) {
 	k.classes = rulestore.Setting[keyclass.Class]{Name: controlapi.SettingClasses, Rules: r.Classes, Catalog: &k.catalog,
-		Text: keyclass.Class.String, Keys: func(c keyclass.Class) string { return c.Name }}
+		Text: keyclass.Class.String, Keys: func(c keyclass.Class) string { return c.Name },
+		Compared: func(c keyclass.Class) string { return c.Firm().String() }}
 	k.protect = rulestore.Setting[protection.Rule]{Name: controlapi.SettingProtect, Rules: r.Protect, Catalog: &k.catalog,
 		Text: protection.Rule.String, Keys: func(r protection.Rule) string { return r.Pattern.String() }}
 	k.compress = rulestore.Setting[keypattern.Pattern]{Name: controlapi.SettingCompress, Rules: r.Compress, Catalog: &k.catalog,
@@ -51,10 +54,17 @@ func (n wiring) openClasses() service.Service {
 		Shared: n.shared, Record: n.Record})
 }
 
+func (n wiring) openQuotas() service.Service {
+	n.rules.quotas = quotas.New(n.ctx, quotas.Options{
+		ID: n.id, Cluster: n.o.ClusterName, DataDir: n.o.DataDir, Replicas: n.o.Replicas, Engine: n.eng, Members: n.asker,
+		Place: host{n.Node}.Place, LeftForGood: n.control.LeftForGood, Removed: n.control.Removed, Now: n.clock.Now, Logger: n.log,
+	})
+
+	return n.rules.quotas
+}
+
 func (n *Node) fillRuleFigures(f *controlapi.Figures) {
-	for _, kind := range n.rules.catalog.All() {
-		f.Rules = append(f.Rules, kind.Summary())
-	}
+	f.Rules = n.rules.catalog.Summaries()
 	for _, class := range n.eng.KeyClasses() {
 		f.Classes = append(f.Classes, controlapi.ClassUse(class))
 	}

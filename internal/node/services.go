@@ -42,6 +42,7 @@ func (n *Node) openServices() {
 	add(w.openDeleter())
 	add(&n.rules)
 	add(w.openClasses())
+	add(w.openQuotas())
 	add(w.openProtect())
 	add(w.openCompression())
 	add(w.openHotspots())

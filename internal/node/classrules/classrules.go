@@ -36,7 +36,18 @@ func schema() lww.Schema[record] {
 // classesOf decides conflicts for the latest command, since the newest record comes first.
 func classesOf(configured Setting, records []record) (commanded, inForce []keyclass.Class) {
 	_, commanded = rulestore.Live(records, keyclass.Parse)
+	configured.Rules = yielded(configured.Rules, commanded...)
+
 	return commanded, keyclass.Reconcile(slices.Concat(commanded, configured.Beside(commanded)))
+}
+
+// yielded takes out what the profile's class leaves to other classes. That is neither a conflict nor overruled.
+func yielded(classes []keyclass.Class, to ...keyclass.Class) (left []keyclass.Class) {
+	for _, c := range classes {
+		left = append(left, c.YieldTo(to...))
+	}
+
+	return left
 }
 
 // Saved returns the classes that a Service will start with. The engine needs them earlier, to fit
@@ -81,7 +92,10 @@ func (s *Service) apply(records []record) {
 		s.o.Engine.SetKeyClasses(inForce)
 		s.applied = inForce
 	}
-	s.o.Configured.Publish(commanded, inForce)
+
+	configured := s.o.Configured
+	configured.Rules = yielded(configured.Rules, commanded...)
+	configured.Publish(commanded, inForce)
 }
 
 var errSyntax = errors.New(`syntax error; there are RING CLASS SET class and RING CLASS REMOVE name, ` +
@@ -115,7 +129,7 @@ func (s *Service) set(records []record, by rulestore.Author, line string) ([]rec
 
 	_, inForce := classesOf(s.o.Configured, records)
 	others := slices.DeleteFunc(inForce, func(c keyclass.Class) bool { return c.Name == class.Name })
-	if err := keyclass.CheckTogether(append(others, class)); err != nil {
+	if err := keyclass.CheckTogether(append(yielded(others, class), class)); err != nil {
 		return nil, fmt.Errorf("with this class, %w", err)
 	}
 

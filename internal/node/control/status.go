@@ -28,6 +28,7 @@ func (s *Service) status() controlapi.Status {
 	digest := s.pins.Digest()
 	st.Absent = absent
 	st.Judge(nodes, hex(digest))
+	st.NoteClasses()
 	st.NoteDifferences(s.differences(nodes, settings))
 	st.Recall(nodes, events, s.o.Now())
 	return st

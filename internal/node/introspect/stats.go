@@ -86,7 +86,9 @@ func (s *Service) memory(e *engine.Stats, buffers int64) stats.Memory {
 		m.Scripts, m.ScriptBytes = cache.Kept()
 	}
 	for _, c := range s.o.Engine.KeyClasses() {
-		m.KeyClasses = append(m.KeyClasses, stats.KeyClass(c))
+		m.KeyClasses = append(m.KeyClasses, stats.KeyClass{
+			Name: c.Name, Quota: c.Quota, Bytes: c.Bytes, Evicted: c.Evicted, ReplicaQuota: c.ReplicaQuota, ReplicaBytes: c.ReplicaBytes,
+		})
 	}
 	for _, c := range e.Classes {
 		m.Classes = append(m.Classes, stats.Class{Prefix: c.Prefix, Rank: int(c.Rank), Quota: c.Quota, Bytes: c.Bytes, Evicted: c.Evicted})

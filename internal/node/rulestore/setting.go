@@ -18,7 +18,10 @@ type Setting[T any] struct {
 	Rules []T
 	// Keys identifies a rule, as in its record. Text spells it for the setting.
 	Keys, Text func(T) string
-	Catalog    *Catalog
+	// Compared spells what older members can compare of a rule, if that is less than Text. They would otherwise take
+	// the same setting for another one.
+	Compared func(T) string
+	Catalog  *Catalog
 }
 
 // Beside returns the configured rules that apply beside those of commands.
@@ -67,7 +70,18 @@ func (s Setting[T]) Publish(commanded, inForce []T) {
 	addOverruled(s.Rules, controlapi.RuleByConfig)
 	addOverruled(commanded, controlapi.RuleByCommand)
 
-	s.Catalog.put(list)
+	s.Catalog.put(list, s.summary(list, inForce))
+}
+
+func (s Setting[T]) summary(list controlapi.Rules, inForce []T) controlapi.RulesSummary {
+	if s.Compared != nil {
+		list.Rules = nil
+		for _, r := range inForce {
+			list.Rules = append(list.Rules, controlapi.Rule{Text: s.Compared(r)})
+		}
+	}
+
+	return list.Summary()
 }
 
 func setOf[T any](rules []T, word func(T) string) map[string]bool {
@@ -80,18 +94,21 @@ func setOf[T any](rules []T, word func(T) string) map[string]bool {
 
 // Catalog has the rules of all kinds that a node follows, as text. The zero value is empty.
 type Catalog struct {
-	mu    sync.Mutex
-	kinds []controlapi.Rules
+	mu        sync.Mutex
+	kinds     []controlapi.Rules
+	summaries []controlapi.RulesSummary // of kinds
 }
 
-func (c *Catalog) put(list controlapi.Rules) {
+func (c *Catalog) put(list controlapi.Rules, summary controlapi.RulesSummary) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	if i := slices.IndexFunc(c.kinds, func(k controlapi.Rules) bool { return k.Setting == list.Setting }); i >= 0 {
 		c.kinds[i] = list
+		c.summaries[i] = summary
 	} else {
 		c.kinds = append(c.kinds, list)
+		c.summaries = append(c.summaries, summary)
 	}
 }
 
@@ -101,4 +118,12 @@ func (c *Catalog) All() []controlapi.Rules {
 	defer c.mu.Unlock()
 
 	return slices.Clone(c.kinds)
+}
+
+// Summaries returns what stands for each kind among a member's figures.
+func (c *Catalog) Summaries() []controlapi.RulesSummary {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return slices.Clone(c.summaries)
 }

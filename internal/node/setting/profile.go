@@ -11,8 +11,15 @@ const (
 // NoReplicas lets a Go program say 0 under a profile, where a zero field takes the profile's value.
 const NoReplicas = -1
 
-// SessionClass has the stock prefixes of PHP, Django, Rails (two stores), express-session and Spring Session.
-const SessionClass = "sessions high PHPREDIS_SESSION:* :1:django.contrib.sessions.* _session_id:* rack:session:* sess:* spring:session:*"
+// SessionClass has the stock prefixes of the session stores that docs/develop/frameworks.md lists.
+const SessionClass = firstSessionClass + " " + laterSessionPatterns
+
+const (
+	// firstSessionClass is the class as release 108dd9ae has it.
+	firstSessionClass = "sessions high PHPREDIS_SESSION:* :1:django.contrib.sessions.* _session_id:* rack:session:* sess:* spring:session:*"
+	// laterSessionPatterns yield to other classes, since operators may have given those keys a class and a quota already.
+	laterSessionPatterns = "PHPREDIS_CLUSTER_SESSION:* memc.sess.key.* sf_s* sf2s* session:* 2::*"
+)
 
 // production is the profile: other defaults for ordinary keys. They would change answers that
 // released programs rely on, so they apply only when asked for. A row changes as rarely as a default does.

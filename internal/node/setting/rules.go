@@ -30,6 +30,12 @@ func (v *Values) ParseRules() (r Rules, err error) {
 	r.Compress, faults[2] = parseCompress(v.Compress)
 	r.HotKeys, faults[3] = parseHotKeys(v.HotKeyRules)
 
+	for i := range r.Classes {
+		if r.Classes[i].String() == SessionClass {
+			r.Classes[i].Yielding = len(strings.Fields(laterSessionPatterns))
+		}
+	}
+
 	return r, errors.Join(faults[:]...)
 }
 

@@ -1,6 +1,10 @@
 package controlapi
 
-import "slices"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // nearQuota is the part of a quota from which a class is reported, so that there is time to raise it.
 const nearQuota = 0.9
@@ -13,6 +17,23 @@ type ClassUse struct {
 	Evicted      int64  `json:"evicted"`       // keys, since the start or the last change of any class
 	ReplicaQuota int64  `json:"replica_quota"` // 0: a full node keeps no replicas
 	ReplicaBytes int64  `json:"replica_bytes"`
+
+	// What the two quotas are while no member is away, and how far they can grow. Up to release 108dd9ae they
+	// never grow, and these are 0.
+	UsualQuota        int64 `json:"usual_quota"`
+	UsualReplicaQuota int64 `json:"usual_replica_quota"`
+	MostQuota         int64 `json:"most_quota"`
+	MostReplicaQuota  int64 `json:"most_replica_quota"`
+}
+
+// completed fills in what an earlier release does not tell.
+func (u ClassUse) completed() ClassUse {
+	u.UsualQuota = cmp.Or(u.UsualQuota, u.Quota)
+	u.UsualReplicaQuota = cmp.Or(u.UsualReplicaQuota, u.ReplicaQuota)
+	u.MostQuota = cmp.Or(u.MostQuota, u.Quota)
+	u.MostReplicaQuota = cmp.Or(u.MostReplicaQuota, u.ReplicaQuota)
+
+	return u
 }
 
 // Class is a key class in the whole cluster. Each member has its own quotas, so the sums can look
@@ -22,7 +43,15 @@ type Class struct {
 	Fullest string   `json:"fullest"` // the address of the member with the greatest Fill
 	Fill    float64  `json:"fill"`    // of its quota for keys or for replicas; it can exceed 1
 	AtQuota bool     `json:"at_quota"`
+
+	// NeedsGrowth says that on some member it fits only because its quota has grown for an absent one.
+	NeedsGrowth bool `json:"needs_growth"`
+	// WithoutOne is the worst that the absence of one more member would bring. It is zero while slots move.
+	WithoutOne Shortage `json:"without_one"`
 }
+
+// Unused reports whether no key of the cluster has the class.
+func (c *Class) Unused() bool { return c.Use.Bytes == 0 && c.Use.ReplicaBytes == 0 }
 
 // Classes is the reply to RING INSPECT CLASSES.
 type Classes struct {
@@ -44,11 +73,38 @@ func ClassesOf(nodes []Node) (all Classes) {
 				at = len(all.Classes)
 				all.Classes = append(all.Classes, Class{Use: ClassUse{Name: use.Name}})
 			}
-			all.Classes[at].add(n.Addr, use)
+			all.Classes[at].add(n.Addr, use.completed())
+		}
+	}
+
+	if RestartObstacle(nodes) == "" {
+		for i := range all.Classes {
+			c := &all.Classes[i]
+			c.WithoutOne = sharesOf(nodes, c.Use.Name).withoutAny()
 		}
 	}
 
 	return all
+}
+
+// NoteClasses adds the notes of its classes to a status that has been judged.
+func (s *Status) NoteClasses() {
+	for i := range s.Classes {
+		s.Notes = append(s.Notes, s.Classes[i].Notes()...)
+	}
+}
+
+// Notes says where the class would lose keys or replicas by a change of members.
+func (c *Class) Notes() (notes []string) {
+	if c.NeedsGrowth {
+		notes = append(notes, fmt.Sprintf("the class %s fits only because its quota has grown while a member is away; "+
+			"if that one leaves for good, raise the quota or add a node first", c.Use.Name))
+	}
+	if c.WithoutOne.Loses() {
+		notes = append(notes, c.WithoutOne.warning(c.Use.Name))
+	}
+
+	return notes
 }
 
 func (c *Class) add(addr string, use ClassUse) {
@@ -57,6 +113,12 @@ func (c *Class) add(addr string, use ClassUse) {
 	c.Use.Evicted += use.Evicted
 	c.Use.ReplicaQuota += use.ReplicaQuota
 	c.Use.ReplicaBytes += use.ReplicaBytes
+	c.Use.UsualQuota += use.UsualQuota
+	c.Use.UsualReplicaQuota += use.UsualReplicaQuota
+	c.Use.MostQuota += use.MostQuota
+	c.Use.MostReplicaQuota += use.MostReplicaQuota
+
+	c.NeedsGrowth = c.NeedsGrowth || (use.UsualQuota < use.Bytes && use.Bytes <= use.Quota)
 
 	if fill := max(fillOf(use.Bytes, use.Quota), fillOf(use.ReplicaBytes, use.ReplicaQuota)); fill >= c.Fill {
 		c.Fullest = addr

@@ -51,6 +51,7 @@ func (p *Proposal) Plan(nodes []Node, all *SlotContents) Plan {
 		out.Share = float64(out.Keys) / float64(keys)
 	}
 	planNodes(&out, v, p, all, nodes)
+	planClasses(&out, nodes)
 	planTime(&out, nodes)
 	planDrains(&out, p.view, nodes)
 	planCurves(&out, p, all)

@@ -8,6 +8,7 @@ package keyclass
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,6 +35,32 @@ type Class struct {
 	Patterns []keypattern.Pattern
 	Bytes    int64
 	Percent  float64
+	// Yielding is how many of the last patterns apply only to keys that fit no other class. No text says that.
+	Yielding int
+}
+
+// Firm returns the class without the patterns that yield.
+func (c Class) Firm() Class {
+	c.Patterns = c.Patterns[:len(c.Patterns)-c.Yielding]
+	c.Yielding = 0
+
+	return c
+}
+
+// YieldTo returns the class without those yielding patterns that one of the others has too.
+func (c Class) YieldTo(others ...Class) Class {
+	left := c.Firm()
+	yielding := c.Patterns[len(left.Patterns):]
+	left.Patterns = slices.Clone(left.Patterns)
+
+	for _, p := range yielding {
+		if !slices.ContainsFunc(others, func(o Class) bool { return o.Name != c.Name && slices.Contains(o.Patterns, p) }) {
+			left.Patterns = append(left.Patterns, p)
+			left.Yielding++
+		}
+	}
+
+	return left
 }
 
 // ParseAll reads one class from each line.

@@ -12,6 +12,8 @@ const (
 	// New keys and new replicas need some room too, and a class beyond its quota keeps up to a tenth more.
 	mostOfKeys     = 0.8
 	mostOfReplicas = 0.8
+	// grownOfReplicas takes its place while a member is away. Two survivors of three need 0.9 for a full default quota.
+	grownOfReplicas = 0.95
 )
 
 // Room is what a node has.
@@ -31,23 +33,34 @@ func (r Room) ForReplicas() int64 { return int64(float64(r.Memory) * r.ReplicaSh
 
 // Quota returns the bytes that one of the classes gets for keys or for replicas. If they ask for too much, all shrink alike.
 func (r Room) Quota(classes []Class, class int, replicas bool) int64 {
-	return r.QuotaWithin(r.Memory, classes, class, replicas)
+	return r.QuotaWithin(r.Memory, classes, class, replicas, 1)
 }
 
 // QuotaWithin is Quota while buffers leave only a part of the memory. They grow in moves and restarts, when a
 // class is needed most, so they lower only what all classes can have together.
-func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas bool) int64 {
+//
+// A growth above 1 multiplies the quota, up to the class's part of what all can have. So no class grows at the
+// cost of another, and an infinite growth tells how far one could.
+func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas bool, growth float64) int64 {
 	each, sum := r.Wishes(classes)
+	wished := float64(max(sum, 1))
 
 	r.Memory = usable
-	most := r.ForKeys()
+	most := float64(r.ForKeys())
+	mostGrown := most
 	times := 1.0
 	if replicas {
-		most = r.ForReplicas()
+		most = float64(r.ForReplicas())
+		mostGrown = float64(usable) * r.ReplicaShare * grownOfReplicas
 		times = float64(r.Replicas) * unevenReplicas
 	}
 
-	return int64(float64(each[class]) * min(times, float64(most)/float64(max(sum, 1))))
+	times = min(times, most/wished)
+	if growth > 1 && times > 0 {
+		times = min(times*growth, mostGrown/wished)
+	}
+
+	return int64(float64(each[class]) * times)
 }
 
 // Wishes returns the bytes that each class asks for, and their sum.
@@ -77,4 +90,32 @@ func (r Room) Wishes(classes []Class) (each [MaxClasses]int64, sum int64) {
 	}
 
 	return each, sum
+}
+
+// HeldReplicas divides the replicas of what each member owns among the others, by their weights. That is how
+// the placement chooses successors, on average.
+func HeldReplicas(owned, weights []float64, replicas int) (held []float64) {
+	var allOwned, allWeight float64
+	for i := range owned {
+		allOwned += owned[i]
+		allWeight += weights[i]
+	}
+
+	// What a member gives to each unit of the others' weight.
+	gives := make([]float64, len(owned))
+	given := 0.0
+	for i := range owned {
+		if others := allWeight - weights[i]; others > 0 {
+			gives[i] = float64(replicas) * owned[i] / others
+			given += gives[i]
+		}
+	}
+
+	// Nobody holds two replicas of one key.
+	held = make([]float64, len(owned))
+	for i := range held {
+		held[i] = min(weights[i]*(given-gives[i]), allOwned-owned[i])
+	}
+
+	return held
 }

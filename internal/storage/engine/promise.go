@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -15,7 +16,7 @@ import (
 
 // A key class is a promise: within its quota, its keys are not evicted, not refused in a move, and keep their
 // copies. This file says which records are promised. Beyond a quota, promise_bar.go chooses among them, and
-// promise_vault.go keeps them out of the policy's way.
+// promise_vault.go keeps them out of the policy's way. promise_growth.go raises the quotas while a member is away.
 //
 // Only its key says what class a record has. Nothing of that is in a header, a segment or a warm file, so
 // classes can change without moving a record, and any release can open the data.
@@ -33,7 +34,7 @@ const (
 // promises is one list of classes, with their use by all shards.
 type promises struct {
 	classes  []keyclass.Class
-	patterns []classPattern // the narrowest first
+	patterns []classPattern // the narrowest first, and those that yield after the others
 	initials [256]bool      // of the keys that may fit one
 	// ranked are the numbers in Engine.classes of those above the default, the highest first. They follow
 	// classes in accounts, and are promised nothing but copies.
@@ -56,6 +57,7 @@ type account struct {
 	bar      atomic.Pointer[recency]
 	barEnds  atomic.Int64 // ms
 	barQuota atomic.Int64 // for which the bar was set
+	growth   growthFactor
 }
 
 // classBook is a shard's part of the accounts. It goes by slots, since those become copies and cease to be.
@@ -79,14 +81,20 @@ func (t *promises) account(class int, copies bool) *account {
 // newPromises returns nil if there is nothing to promise.
 func (e *Engine) newPromises(classes []keyclass.Class) *promises {
 	t := &promises{classes: classes}
+	var yielding []classPattern
 	for i, c := range classes {
-		for _, p := range c.Patterns {
+		firm := c.Firm().Patterns
+		for _, p := range firm {
 			t.patterns = append(t.patterns, classPattern{p, i})
+		}
+		for _, p := range c.Patterns[len(firm):] {
+			yielding = append(yielding, classPattern{p, i})
 		}
 	}
 
 	narrowest := func(a, b classPattern) int { return keypattern.Compare(a.Pattern, b.Pattern) }
 	smallsort.Sort(t.patterns, narrowest)
+	t.patterns = append(t.patterns, yielding...)
 	if e.classes != nil && e.KeepsReplicas() {
 		named := len(t.patterns)
 		t.addRanked(e.classes.list)
@@ -157,6 +165,7 @@ func (e *Engine) SetKeyClasses(classes []keyclass.Class) {
 	defer e.limitMu.Unlock()
 
 	t := e.newPromises(classes)
+	t.inheritGrowth(e.promises.Load())
 	e.promises.Store(t)
 	for s := range e.eachShard {
 		if !e.closed.Load() {
@@ -257,10 +266,15 @@ func (e *Engine) quota(t *promises, class int, copies bool) int64 {
 		return e.rankedQuota(t, class, copies)
 	}
 
+	return e.grownQuota(t, class, copies, t.account(class, copies).growth.load())
+}
+
+// grownQuota returns the quota that a key class would have with a growth.
+func (e *Engine) grownQuota(t *promises, class int, copies bool, growth float64) int64 {
 	room := keyclass.Room{Memory: min(e.limit.Load(), e.arena.Reach()), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
 
 	// A lowered limit counts at once, since a volatile policy evicts before it lowers the ceiling.
-	return room.QuotaWithin(min(e.ceiling.Load(), e.allowed()), t.classes, class, copies)
+	return room.QuotaWithin(min(e.ceiling.Load(), e.allowed()), t.classes, class, copies, growth)
 }
 
 // rankedQuota gives a class of the policy priority what higher ones leave of the share for copies.
@@ -357,6 +371,10 @@ type KeyClassStats struct {
 	Quota, Bytes               int64
 	Evicted                    int64
 	ReplicaQuota, ReplicaBytes int64
+
+	// What the two quotas are while no member is away, and how far they can grow.
+	UsualQuota, UsualReplicaQuota int64
+	MostQuota, MostReplicaQuota   int64
 }
 
 // KeyClasses returns the figures of all key classes. It takes no lock.
@@ -367,6 +385,8 @@ func (e *Engine) KeyClasses() (all []KeyClassStats) {
 		all = append(all, KeyClassStats{
 			Name: t.classes[class].Name, Quota: e.quota(t, class, false), Bytes: a.own.bytes.Load(), Evicted: a.own.evicted.Load(),
 			ReplicaQuota: e.quota(t, class, true), ReplicaBytes: a.copies.bytes.Load(),
+			UsualQuota: e.grownQuota(t, class, false, 1), UsualReplicaQuota: e.grownQuota(t, class, true, 1),
+			MostQuota: e.grownQuota(t, class, false, math.Inf(1)), MostReplicaQuota: e.grownQuota(t, class, true, math.Inf(1)),
 		})
 	}
 
