@@ -97,6 +97,10 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 		}
 		guarded = guarded || b.guardsCopies(slot, q.From)
 	}
+	// The asker is about to give its own slots up too. Each slot that moved now would depend on one more warm file.
+	if b.keeping && !held.Empty() && b.cur.allLeave() {
+		return Answer{Why: "all members are stopping"}, nil
+	}
 	if (guarded || !held.Empty()) && !q.Last {
 		b.offers.note(q.From.ID, held, b.now().Add(q.allowance()))
 		return Answer{Ready: true}, nil

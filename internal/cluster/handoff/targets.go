@@ -115,6 +115,11 @@ func (t *Targets) anyLeaves() bool {
 	return t.View != nil && slices.ContainsFunc(t.View.Members(), func(m topology.Member) bool { return m.State == topology.Draining })
 }
 
+// allLeave tells whether every member is draining.
+func (t *Targets) allLeave() bool {
+	return !slices.ContainsFunc(t.Members, func(p Peer) bool { return !t.leaves(p.ID) })
+}
+
 // leaves tells whether a member is draining.
 func (t *Targets) leaves(id topology.NodeID) bool {
 	i := t.index(id)

@@ -96,7 +96,7 @@ func (s *Stepper) stepDown(ctx context.Context, end time.Time) {
 		}
 		s.announceDrain(p)
 		stepsLeft := math.Ceil(p*float64(steps)) + 1
-		if deadline := time.Now().Add(time.Until(end) / time.Duration(stepsLeft)); s.awaitRelease(ctx, deadline) {
+		if deadline := time.Now().Add(time.Until(end) / time.Duration(stepsLeft)); s.awaitStepDown(ctx, deadline) {
 			s.awaitHot(ctx, deadline)
 		}
 	}
@@ -125,6 +125,18 @@ func (s *Stepper) awaitRelease(ctx context.Context, deadline time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	return await.Until(ctx, s.o.Changed, func() bool { return s.o.Moves().Lost == 0 })
+}
+
+// awaitStepDown is awaitRelease for a step that is not the last. It gives up when no member stays, since members that
+// all stop hand each other nothing.
+func (s *Stepper) awaitStepDown(ctx context.Context, deadline time.Time) (released bool) {
+	s.poll(ctx, deadline, func() bool {
+		released = s.o.Moves().Lost == 0
+
+		return released || !s.canHandOver()
+	})
+
+	return released
 }
 
 // awaitHot waits until the new owners have the hot keys of the slots that were given up. The process may be
