@@ -22,6 +22,8 @@ type cache struct {
 	addrs []string
 	pids  []int
 	close func()
+
+	machines *drill.Machines // nil for a single server
 }
 
 func (p product) start(ctx context.Context, l load) (*cache, error) {
@@ -44,10 +46,17 @@ func (p product) start(ctx context.Context, l load) (*cache, error) {
 
 func (p product) startCluster(ctx context.Context, l load) (*cache, error) {
 	layout := drill.Layout{Binary: p.binary, Machines: l.nodes, Replicas: l.replicas, Memory: memory}
-	start := drill.StartValkey
 	if !p.valkey {
-		start = drill.StartRing
 		layout.Flags = []string{"--after-crash", "keep"}
+	}
+
+	return p.startLayout(ctx, layout)
+}
+
+func (p product) startLayout(ctx context.Context, layout drill.Layout) (*cache, error) {
+	start := drill.StartRing
+	if p.valkey {
+		start = drill.StartValkey
 	}
 
 	machines, err := start(ctx, layout)
@@ -60,7 +69,7 @@ func (p product) startCluster(ctx context.Context, l load) (*cache, error) {
 		return nil, err
 	}
 
-	c := &cache{addrs: machines.Addrs(), close: machines.Close}
+	c := &cache{addrs: machines.Addrs(), close: machines.Close, machines: machines}
 	for _, server := range running {
 		pid, err := strconv.Atoi(server.Info["process_id"])
 		if err != nil {

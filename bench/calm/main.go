@@ -43,6 +43,10 @@ type options struct {
 func main() { report.Main("calm", run) }
 
 func run(args []string, stdout, stderr io.Writer) error {
+	if len(args) > 0 && args[0] == "full" {
+		return runFull(args[1:], stdout, stderr)
+	}
+
 	o := options{products: []product{{name: "ring-cache"}, {name: "Valkey", valkey: true}}}
 	out := report.Output{W: stdout}
 	var others []product
