@@ -20,6 +20,7 @@ import (
 // The codes that ring-cache adds to those of Redis, as clients may see them.
 const (
 	Busy        = "RCBUSY"
+	Late        = "RCLATE"
 	NoCopy      = "RCNOCOPY"
 	TooLarge    = "RCTOOLARGE"
 	Unavailable = "RCUNAVAILABLE"
@@ -86,6 +87,9 @@ var table = []row{
 	{code: Unavailable, err: errs.ErrUnavailable,
 		advice: "A node or [the proxy](../operate/proxy.md#failures) could not reach the node that the command needs. " +
 			"A write may have been executed."},
+	{code: Late, err: errs.ErrUnavailable, verdict: Rejected, words: regexp.MustCompile(`^the command may have waited`),
+		advice: "The write may have [waited through a failover](failures.md#commands-that-waited), and was not executed. " +
+			"Send it again if it is still wanted."},
 	{code: Busy, err: errs.ErrUnavailable, advice: "Connection buffers are full. Retry later, or read replies faster."},
 	{code: TooLarge, err: errs.ErrTooLarge,
 		advice: "The request or its reply exceeds [`max-value`](limits.md#large-values) or another [limit](limits.md#requests)."},

@@ -68,6 +68,7 @@ type Client interface {
 	RemoteAddr() net.Addr
 	Name() string
 	Library() string
+	LibraryVersion() string
 	Proto() int
 	ReadOnly() bool
 	ReplicaAge() int64
@@ -82,6 +83,8 @@ type Client interface {
 	SetTwin()
 	Push(msg []byte) bool
 	CloseAfterReply()
+	InDoubt() bool
+	LateRefusal() string
 
 	Plain() bool
 	NoTouch() bool

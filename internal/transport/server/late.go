@@ -39,6 +39,7 @@ const refusedLate = " this connection is older than a failover of this node, so 
 // doubt is shared by the sessions that one standstill or cut has held up.
 type doubt struct {
 	from, to time.Time // when their bytes may have begun to wait, and when that was noticed
+	cut      bool      // the bytes wait at the client, whose kernel repeats them ever more rarely
 	asking   sync.Once
 	decided  chan struct{}
 	replaced bool // valid once decided is closed
@@ -53,12 +54,15 @@ type lateness struct {
 
 	suspects   atomic.Bool
 	standstill atomic.Pointer[doubt] // the latest; stored under the mutex of the server
+
+	backlogs backlogs
 }
 
 func (l *lateness) open(h Handler) {
 	l.judge, _ = h.(Replaceable)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.news = await.NewSignal()
+	l.backlogs.open()
 }
 
 func (s *Server) newDoubt(last time.Duration) *doubt {
@@ -143,6 +147,7 @@ func (s *Server) Suspect(on bool) {
 // show, as behind a TCP proxy on this machine. The Handler must be Replaceable.
 func (s *Server) DoubtSilent(last time.Duration) {
 	d := s.newDoubt(last)
+	d.cut = true
 	for _, c := range s.snapshot() {
 		if c.lastActive().Before(d.from) {
 			c.raise(d)
@@ -166,6 +171,8 @@ func (s *Server) watchReach() {
 func (s *Server) checkReach() (again bool) {
 	suspects := s.late.suspects.Load()
 	cut := s.newDoubt(outOfReachAfter)
+	cut.cut = true
+	s.late.backlogs.beginRound()
 
 	for _, c := range s.snapshot() {
 		d := c.doubt.Load()
@@ -173,8 +180,10 @@ func (s *Server) checkReach() (again bool) {
 
 		switch {
 		case d != nil && d.isDecided() && d.replaced:
-			watched = false
-			c.endEarly()
+			watched = s.late.backlogs.awaits(c, d, cut.to)
+			if !watched {
+				c.endEarly()
+			}
 		case c.probed && cut.to.Sub(c.lastActive()) >= outOfReachAfter && c.transport.outOfReach():
 			watched = true // no answer would hold: the node may yet be replaced
 			c.raise(cut)
@@ -222,29 +231,53 @@ func mayUndo(cmd *command.Command, args [][]byte) bool {
 // holdsLate keeps a command of a session in doubt from running. Then it has either answered the command, or
 // needs to be called again with mayWait.
 func (s *Session) holdsLate(cmd *command.Command, args [][]byte) bool {
-	d := s.doubt.Load()
-	if d == nil || !mayUndo(cmd, args) {
+	if !s.InDoubt() || !mayUndo(cmd, args) {
 		return false
 	}
 	if !s.mayWait {
 		return true
 	}
 
+	refusal := s.LateRefusal()
+	switch {
+	case refusal == "":
+		return false
+	case cmd.Flags.Has(command.Internal):
+		s.w.Error(replycode.NotServing + refusedLate) // a sender that still waits runs the command itself
+	default:
+		s.w.Error(refusal)
+	}
+
+	return true
+}
+
+// InDoubt reports whether the session's writes need LateRefusal. That can begin while the Handler has one.
+func (s *Session) InDoubt() bool { return s.doubt.Load() != nil }
+
+// LateRefusal waits for the verdict on a session in doubt. It returns "" if the session may write, and else the
+// error to reply with; the session then ends.
+func (s *Session) LateRefusal() string {
+	d := s.doubt.Load()
+	if d == nil {
+		return ""
+	}
+
 	s.srv.ask(d)
 	<-d.decided
 	if !d.replaced {
 		s.doubt.CompareAndSwap(d, nil)
-		return false
+		return ""
 	}
 
-	code := "TRYAGAIN"
-	if cmd.Flags.Has(command.Internal) {
-		code = replycode.NotServing // a sender that still waits runs the command itself
+	if !s.repeatsAbandoned() {
+		s.interrupt(stopDrain)
+		return "TRYAGAIN" + refusedLate
 	}
-	s.w.Error(code + refusedLate)
-	s.interrupt(stopDrain)
+	if d == s.srv.late.backlogs.over {
+		s.interrupt(stopDrain)
+	}
 
-	return true
+	return RefusedForGood
 }
 
 // reachReporter is a connection without a socket that knows what the kernel would.

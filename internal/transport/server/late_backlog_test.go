@@ -1,0 +1,51 @@
+package server
+
+import (
+	"net"
+	"testing"
+	"time"
+)
+
+func TestHowLongABacklogIsAwaited(t *testing.T) {
+	const never = -time.Hour
+	verdict := time.Unix(1e9, 0)
+
+	for name, c := range map[string]struct {
+		cut         time.Duration // its length; 0: the process stood still
+		first, last time.Duration // when commands arrive, after the verdict
+		want        time.Duration
+	}{
+		"idle":                         {first: never, last: never, want: reachEvery},
+		"a backlog of a second":        {last: time.Second, want: time.Second + reachEvery},
+		"commands without end":         {last: time.Hour, want: maxBacklogRounds * reachEvery},
+		"idle beyond a cut":            {cut: 20 * time.Second, first: never, last: never, want: 40*time.Second + reachEvery},
+		"idle beyond a long cut":       {cut: time.Hour, first: never, last: never, want: maxRetransmitWait + reachEvery},
+		"retransmitted long after one": {cut: 20 * time.Second, first: 15 * time.Second, last: 15 * time.Second, want: 15*time.Second + reachEvery},
+	} {
+		d := &doubt{cut: c.cut > 0, from: verdict.Add(-c.cut), to: verdict.Add(-c.cut / 2)}
+		s := &Session{srv: &Server{started: verdict.Add(-2 * time.Hour)}, transport: &stdTransport{conn: reachable{}}}
+		s.profile.Store(&profile{libName: "ioredis"})
+
+		var b backlogs
+		b.open()
+		waited := time.Duration(0)
+		for ; waited < time.Hour; waited += reachEvery {
+			if waited >= c.first {
+				s.active.Store((2*time.Hour + min(waited, c.last)).Milliseconds())
+			}
+			b.beginRound()
+			if !b.awaits(s, d, verdict.Add(waited)) {
+				break
+			}
+		}
+
+		if waited != c.want || s.doubt.Load() != b.over {
+			t.Errorf("%s: the session ends after %v, want %v", name, waited, c.want)
+		}
+	}
+}
+
+// reachable is a connection whose other end answers probes.
+type reachable struct{ net.Conn }
+
+func (reachable) OutOfReach() bool { return false }
