@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"strings"
@@ -87,9 +88,9 @@ func (g *refreshHints) owesSession(s Session) bool {
 
 // withholdsHint applies the setting refresh-hints to the sender of a request.
 //
-// Before version 7, redis-py takes the node that sends a MOVED for a replica from then on, and leaves it out of SCAN
-// and FLUSHALL. It needs no hint, since it reloads its table when a connection fails. Up to version 4 it has no name and
-// no greeting, and neither has go-redis up to 8. But go-redis writes its commands in small letters, and redis-py in capitals.
+// Before version 7.2, redis-py takes the node that sends a MOVED for a replica from then on, and leaves it out of SCAN
+// and FLUSHALL; so does its fork valkey-py. Up to version 4 it has no name and no greeting, and neither has go-redis
+// up to 8. But go-redis writes its commands in small letters, and redis-py in capitals.
 func (n *Node) withholdsHint(r *request) bool {
 	library := r.session.Library()
 
@@ -100,9 +101,24 @@ func (n *Node) withholdsHint(r *request) bool {
 		return false
 	case library == "":
 		return unicode.IsUpper(rune(r.args[0][0]))
+	case strings.Contains(library, "valkey-py"):
+		return true
 	}
 
-	return strings.Contains(library, "redis-py") || strings.Contains(library, "valkey-py")
+	return strings.Contains(library, "redis-py") && !redisPyTakesHints(r.session.LibraryVersion())
+}
+
+// redisPyTakesHints tells whether a lib-ver of redis-py is 7.2 or later.
+func redisPyTakesHints(version string) bool {
+	// What any version reports that cannot find its package's metadata, as in a bundled program.
+	const unknown = "99.99.99"
+
+	var major, minor int
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil || version == unknown {
+		return false
+	}
+
+	return major > 7 || (major == 7 && minor >= 2)
 }
 
 // hintRefresh answers a request for one of this node's slots with MOVED, for a session that is owed a hint.
