@@ -88,5 +88,7 @@ func (d Deleter) admit(ctx context.Context, db dbkey.DB, id command.ID) error {
 		return resp.ReplyError(refusal)
 	}
 
-	return d.n.admitCall(ctx, id)
+	_, err := d.n.admitCall(ctx, id)
+
+	return err
 }

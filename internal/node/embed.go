@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -38,7 +39,8 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 	if ttl < 0 {
 		return fmt.Errorf("%w: the TTL is %v", errs.ErrConfig, ttl)
 	}
-	if err := n.admitCall(ctx, command.Set); err != nil {
+	admitted, err := n.admitCall(ctx, command.Set)
+	if err != nil {
 		return err
 	}
 	ms := (ttl + time.Millisecond - 1).Milliseconds()
@@ -48,9 +50,9 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 	}
 	slot := ring.SlotString(key)
 	s := n.startSample(n.detector.Pick(slot), slot)
-	err := errs.ErrNotServing // rules apply to commands
+	err = errs.ErrNotServing // rules apply to commands
 	if !n.protect.Applies(key) {
-		err = n.eng.Set(slot, []byte(key), value, deadline)
+		err = n.eng.SetUnless(slot, []byte(key), value, deadline, func() bool { return n.gate.StoodSince(admitted) })
 	}
 	if s.weight > 0 && err == nil {
 		n.count(s, 0, slot, key, true, len(key)+len(value), 1)
@@ -66,13 +68,13 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 	if ms > 0 {
 		args = append(args, []byte("PX"), strconv.AppendInt(nil, ms, 10))
 	}
-	_, err = n.call(ctx, "set", args...)
+	_, err = n.callSince(ctx, admitted, "set", args...)
 	return err
 }
 
 // Delete removes a key and reports whether it was there.
 func (n *Node) Delete(ctx context.Context, key string) (bool, error) {
-	if err := n.admitCall(ctx, command.Del); err != nil {
+	if _, err := n.admitCall(ctx, command.Del); err != nil {
 		return false, err
 	}
 	if slot := ring.SlotString(key); !n.importing(slot) && !n.protect.Applies(key) {
@@ -157,20 +159,26 @@ func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, 
 }
 
 // admitCall makes the checks for an embedded call that a client's command passes on its way in.
-func (n *Node) admitCall(ctx context.Context, id command.ID) error {
-	if err := n.gate.Wait(ctx); err != nil {
-		return err
+func (n *Node) admitCall(ctx context.Context, id command.ID) (selfcheck.Stamp, error) {
+	admitted, err := n.gate.Enter(ctx)
+	if err != nil {
+		return 0, err
 	}
 	var w resp.Writer
 	if !n.Refuses(command.ByID(id), &w) {
-		return nil
+		return admitted, nil
 	}
 	v, err := parseReply(w.Buf)
-	return cmp.Or(err, wireError(command.ByID(id), v))
+	return 0, cmp.Or(err, wireError(command.ByID(id), v))
 }
 
 // call executes a command on the node that owns its key, and turns an error reply into an error.
 func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Value, error) {
+	return n.callSince(ctx, 0, name, args...)
+}
+
+// callSince is call for a write that may have been let in before.
+func (n *Node) callSince(ctx context.Context, first selfcheck.Stamp, name string, args ...[]byte) (resp.Value, error) {
 	if err := ctx.Err(); err != nil {
 		return resp.Value{}, err
 	}
@@ -178,13 +186,14 @@ func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Valu
 		return resp.Value{}, errs.ErrClosed
 	}
 	cmd := command.Lookup([]byte(name))
-	if err := n.admitCall(ctx, cmd.ID); err != nil {
+	admitted, err := n.admitCall(ctx, cmd.ID)
+	if err != nil {
 		return resp.Value{}, err
 	}
 	all := append([][]byte{[]byte(cmd.Name)}, args...)
 	defer n.near.Ran(all)
 	w := resp.Writer{Proto: 3}
-	n.execute(&request{ctx: ctx, cmd: cmd, args: all, w: &w, mayWait: true})
+	n.execute(&request{ctx: ctx, cmd: cmd, args: all, w: &w, mayWait: true, admitted: cmp.Or(first, admitted)})
 	v, err := parseReply(w.Buf)
 	if err != nil {
 		return resp.Value{}, err

@@ -39,6 +39,12 @@ func (n *Node) elsewhere(r *request) (done bool) {
 			if n.answerFromCopy(r) { // the previous owner is gone
 				break
 			}
+			if r.writes() && n.gate.Wait(r.ctx) != nil {
+				return false
+			}
+			if n.overtakes(r) { // the previous owner would take it for a new write
+				break
+			}
 			if n.forward(r, p) {
 				invalidateReads(r)
 				break
@@ -152,7 +158,7 @@ const errCannotForward = "ERR cannot forward this command"
 
 // forwarded answers RC.FORWARD <view hash> [SELECT <db>] <command> <args...>: it executes the
 // command if this node still serves the slot, and never passes it on.
-func (n *Node) forwarded(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
+func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
 	args = args[2:]
 	var db dbkey.DB
 	if len(args) > 2 && string(args[0]) == "SELECT" {
@@ -173,13 +179,17 @@ func (n *Node) forwarded(_ topology.NodeID, _ *command.Command, args [][]byte, w
 		w.Error("ERR cannot forward a command without keys")
 	case keys == exec.CrossSlot:
 		w.Error(errCrossSlot)
+	case cmd.MayWrite() && n.views.tenures.isOut(from, n.View()): // it may have frozen with the write in its hands
+		w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
 	case !n.Refuses(cmd, w):
+		admitted := n.gate.Awake() // the server has let it in, so a closed gate means a standstill since
 		n.AwaitFresh()
 		proto := w.Proto
 		w.Proto = 3 // the sender converts the reply to its client's protocol
 		ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
 		defer cancel()
-		if n.lockAndRun(&request{ctx: ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: true}) != answered {
+		r := request{ctx: ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: true, admitted: admitted}
+		if n.lockAndRun(&r) != answered || r.overtaken {
 			w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
 		}
 		w.Proto = proto

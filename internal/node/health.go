@@ -95,6 +95,9 @@ func (n *Node) recheck(stood, isolated time.Duration) {
 	before := n.barrier.Counts().Suspensions
 	n.barrier.Recheck(stood)
 	n.gate.Note()
+	if stood > 0 {
+		n.eng.AwaitHolds() // a script that is still running must store its writes behind the closed gate: late.go
+	}
 	await.Until(ctx, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
 	if n.barrier.Counts().Suspensions > before {
 		n.log.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",

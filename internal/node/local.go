@@ -85,11 +85,13 @@ func (n *Node) executeLocally(ctx context.Context, q respclient.LocalRequest) (v
 
 	ctx, cancel := context.WithDeadline(ctx, q.Until)
 	defer cancel()
-	if err := n.gate.Wait(ctx); err != nil {
+	admitted, err := n.gate.Enter(ctx)
+	if err != nil {
 		return v, true, err
 	}
 
-	r := &request{ctx: ctx, cmd: command.Lookup(args[0]), args: args, w: &resp.Writer{Proto: 3}, db: dbkey.DB(q.DB), mayWait: true}
+	r := &request{ctx: ctx, cmd: command.Lookup(args[0]), args: args, w: &resp.Writer{Proto: 3}, db: dbkey.DB(q.DB), mayWait: true,
+		admitted: admitted}
 	switch {
 	case q.DB >= n.Databases():
 		r.w.Error("ERR DB index is out of range")

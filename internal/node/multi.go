@@ -224,7 +224,7 @@ func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 	}
 	var tx *engine.Txn
 	if hasSlot {
-		tx = n.lockWithKeys(s, slot, w, mayWait, lackingOf(t))
+		tx = n.lockForExec(s, t, slot, w, mayWait)
 		if tx == nil {
 			if mayWait {
 				n.Forget(s)

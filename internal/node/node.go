@@ -224,6 +224,7 @@ func (n *Node) openHandoff() {
 	o := &n.o
 	if !o.Standalone && o.Port != 0 {
 		n.eng.TrackChanges()
+		n.eng.DateWrites(n.gate.Date)
 	}
 	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
 		Replicated: o.Replicas > 0,

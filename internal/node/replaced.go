@@ -80,6 +80,24 @@ func (t *tenures) of(member handoff.Peer, now time.Time) int64 {
 	return math.MaxInt64
 }
 
+// isOut tells whether a node has left the View, and is not back.
+func (t *tenures) isOut(id topology.NodeID, v *topology.View) bool {
+	if _, member := v.Index(id); member {
+		return false
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for process := range t.lastOut {
+		if process.ID == id {
+			return true
+		}
+	}
+
+	return false
+}
+
 func (t *tenures) splitSince(since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

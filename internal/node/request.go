@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/protect"
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -34,6 +35,9 @@ type request struct {
 	mayWait bool // false on an event loop
 
 	mayWiden, wantsAll, trial, gaveUp, onLoop bool // as in exec.Call
+
+	overtaken bool            // by a standstill, and has no reply yet: late.go
+	admitted  selfcheck.Stamp // of a write without a session
 
 	edits   *protect.Edits // of its hold, if that may matter to the database
 	resumed *protect.Read  // it has waited for another client's load
@@ -68,8 +72,21 @@ func (n *Node) ExecIn(slot uint16, s Session, cmd *command.Command, args [][]byt
 		n.lockAndRun(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, slot: slot, db: dbOf(s)}) == answered
 }
 
-// execute finds the slot of a request, and runs or redirects it.
+// execute answers a request, unless it would have to wait and may not.
 func (n *Node) execute(r *request) (done bool) {
+	ctx := r.ctx
+	mark := len(r.w.Buf)
+
+	done = n.route(r)
+	for r.mayWait && n.beginsAnew(ctx, r, mark) {
+		done = n.route(r)
+	}
+
+	return done
+}
+
+// route finds the slot of a request, and runs or redirects it.
+func (n *Node) route(r *request) (done bool) {
 	slot, keys := exec.SlotOf(r.cmd, r.args)
 	r.slot = slot
 	switch {
@@ -171,6 +188,15 @@ const (
 	notServed
 )
 
+// putOff is the outcome of a request that is overtaken. An event loop leaves it to a worker; there execute takes it up.
+func (r *request) putOff() outcome {
+	if r.mayWait {
+		return answered
+	}
+
+	return mustWait
+}
+
 // lockAndRun runs a request if this node serves its slot. Only the slot's serving bit, read under
 // the shard's lock, decides that.
 func (n *Node) lockAndRun(r *request) outcome {
@@ -184,6 +210,10 @@ func (n *Node) lockAndRun(r *request) outcome {
 	}
 	if tx == nil {
 		return result
+	}
+	if n.overtakes(r) {
+		tx.Unlock()
+		return r.putOff()
 	}
 	r.onLoop = !r.mayWait
 	if n.protect.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) {

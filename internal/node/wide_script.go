@@ -34,6 +34,8 @@ func (n *Node) runWide(r *request, hasKeys bool) outcome {
 	}
 	defer tx.Unlock()
 	switch {
+	case n.overtakes(r):
+		return r.putOff()
 	case hasKeys && !n.eng.Serving(r.slot):
 		return notServed
 	case n.transfer.Open():

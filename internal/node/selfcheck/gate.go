@@ -38,6 +38,8 @@ type Gate struct {
 	isolated    atomic.Bool  // nobody has answered for so long that the others may do without this node
 	noted       atomic.Bool  // see Note
 	standstills atomic.Uint64
+	awake       atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
+	woke        atomic.Int64 // when the last standstill was noticed, in ms
 
 	mu      sync.Mutex
 	tell    func(until time.Time) // the server in front; zero: no limit
@@ -75,6 +77,7 @@ func (g *Gate) open(until int64) {
 	}
 	g.until.Store(until)
 	if until == gateOpen {
+		g.awake.Store(0)
 		g.tell(time.Time{})
 	} else {
 		g.tell(g.clock.start.Add(time.Duration(until)))
@@ -88,6 +91,7 @@ func (g *Gate) Arm(others bool) {
 	switch armed := g.until.Load() != gateOpen; {
 	case others && !armed:
 		g.ran = g.clock.Now()
+		g.awake.Store(g.ran.UnixMilli())
 		g.open(int64(g.clock.Elapsed() + g.limit))
 		g.Contact()
 		g.wake.Notify()
@@ -108,8 +112,10 @@ func (g *Gate) renew() (stood time.Duration) {
 	case g.until.Load() == gateOpen:
 	case stood > g.limit:
 		g.open(0)
+		g.woke.Store(now.UnixMilli())
 		return stood
 	default:
+		g.awake.Store(now.UnixMilli())
 		g.open(int64(elapsed + g.limit))
 		g.noted.Store(false)
 	}
@@ -161,6 +167,43 @@ func (g *Gate) Wait(ctx context.Context) error {
 				errs.ErrUnavailable, ctx.Err())
 		}
 	}
+}
+
+// Stamp is a time, in ms, from before a request was let in. The zero value says nothing.
+type Stamp int64
+
+// Awake returns when the process was last known to run. It reads no clock.
+func (g *Gate) Awake() Stamp { return Stamp(g.awake.Load()) }
+
+// Stamp returns the present time.
+func (g *Gate) Stamp() Stamp { return Stamp(g.clock.Millis()) }
+
+// Age returns how long ago a Stamp was.
+func (g *Gate) Age(s Stamp) time.Duration { return time.Duration(g.Stamp()-s) * time.Millisecond }
+
+// Enter is Wait for a write, which keeps the Stamp for StoodSince.
+func (g *Gate) Enter(ctx context.Context) (Stamp, error) {
+	awake := g.Awake() // first, so that it is from before a standstill that follows the check
+	if g.Passed() {
+		return awake, nil
+	}
+
+	err := g.Wait(ctx)
+
+	return g.Stamp(), err
+}
+
+// StoodSince tells whether a standstill has been noticed since a Stamp. It reads no clock.
+func (g *Gate) StoodSince(s Stamp) bool { return s != 0 && int64(s) < g.woke.Load() }
+
+// Date returns from when a write may be that is stored at a time, in ms. From the end of a standstill until the gate
+// opens again, that is its beginning: whatever runs then was let in before.
+func (g *Gate) Date(now int64) int64 {
+	if awake := g.awake.Load(); awake != 0 && now-awake >= g.limit.Milliseconds() {
+		return awake
+	}
+
+	return now
 }
 
 // Standstills counts the times that the gate has closed.

@@ -81,6 +81,45 @@ func TestSlotWasHandedOverBeforeItsFreezeWasNoted(t *testing.T) {
 	}
 }
 
+func TestWriteAfterAStandstillWasDatedByItsEnd(t *testing.T) {
+	var m manual
+	g := NewGate(m.clock(), 0)
+	check := func(what string, after time.Duration, want func() time.Time) {
+		t.Helper()
+		m.at = m.at.Add(after)
+		if got := g.Date(m.at.UnixMilli()); got != want().UnixMilli() {
+			t.Errorf("%s: a write is dated %d ms back", what, m.at.UnixMilli()-got)
+		}
+	}
+	now := func() time.Time { return m.at }
+
+	check("alone", time.Hour, now)
+	g.Arm(true)
+	check("a late tick", 2900*time.Millisecond, now)
+
+	g.renew()
+	began := m.at
+	before := func() time.Time { return began }
+	admitted, _ := g.Enter(t.Context())
+	check("not noticed yet", time.Minute, before)
+	if g.StoodSince(admitted) {
+		t.Error("the standstill passes for noticed")
+	}
+
+	g.renew()
+	check("the members are being asked", time.Second, before)
+	g.renew()
+	check("they have been asked", 0, now)
+
+	later, _ := g.Enter(t.Context())
+	if !g.StoodSince(admitted) || g.StoodSince(later) || g.StoodSince(0) {
+		t.Error("only the write from before has met a standstill")
+	}
+
+	g.Arm(false)
+	check("alone again", time.Hour, now)
+}
+
 // A contact within the limit costs next to nothing, and allocates nothing.
 func TestGateAllocatesNothing(t *testing.T) {
 	g := NewGate(NewClock(nil), 0)

@@ -46,7 +46,7 @@ type Change struct {
 	Fingerprint uint32
 	Blind       bool // it stored a value without having read any
 	At          int64
-	Written     int64 // when a client last stored a value (but see doubt.go); 0: not that the log knows
+	Written     int64 // when a client last stored a value (but see doubt.go and standstill.go); 0: not that the log knows
 }
 
 // Changes is the change log of one slot. The zero value says that nothing was changed.
@@ -121,6 +121,8 @@ type changeLogs struct {
 	notes atomic.Uint64 // changes that were listed, or would have been with more room
 
 	purges purgeLog
+
+	date func(now int64) int64 // see DateWrites
 }
 
 // changeLog is that of a shard, by the place of a slot in it; the shard lock guards it.
@@ -199,7 +201,7 @@ func (s *shard) logChange(m *mutation) {
 	}
 	c := Change{Fingerprint: fingerprintOf(m.db, m.key), At: e.now()}
 	if m.written {
-		c.Written = cmp.Or(m.basis, c.At)
+		c.Written = s.writtenAt(m, c.At)
 		c.Blind = m.blind
 	}
 	s.log.list(i, c)

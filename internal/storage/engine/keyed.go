@@ -26,7 +26,7 @@ func (e *Engine) SetKey(key, value []byte, ttl int64) error {
 		w.now = e.now()
 		w.deadline = w.now + ttl
 	}
-	return e.set(&w)
+	return e.set(&w, nil)
 }
 
 // DeleteKey is Delete without a slot.

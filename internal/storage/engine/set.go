@@ -41,13 +41,18 @@ type write struct {
 // Set stores value under key until deadline (absolute ms, 0 = none), as
 // Txn.Set does, under a hold of its own.
 func (e *Engine) Set(slot uint16, key, value []byte, deadline int64) error {
+	return e.SetUnless(slot, key, value, deadline, nil)
+}
+
+// SetUnless is Set, but refuses as for a slot that is not served if barred, which runs in the hold, says so.
+func (e *Engine) SetUnless(slot uint16, key, value []byte, deadline int64, barred func() bool) error {
 	var w write
 	w.key, w.value, w.deadline, w.now, w.slot = key, value, deadline, unread, slot&(Slots-1)
 	w.h = e.hash.sum(key)
-	return e.set(&w)
+	return e.set(&w, barred)
 }
 
-func (e *Engine) set(w *write) error {
+func (e *Engine) set(w *write, barred func() bool) error {
 	if err := e.checkSizes(w.key, TypeString, w.value); err != nil {
 		return err
 	}
@@ -57,7 +62,7 @@ func (e *Engine) set(w *write) error {
 		s.prefetchHome(home)
 	}
 	s.mu.Lock()
-	if !s.served(e.place(w.slot)) {
+	if !s.served(e.place(w.slot)) || (barred != nil && barred()) {
 		s.unlock()
 		return e.refusal()
 	}
