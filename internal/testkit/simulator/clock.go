@@ -11,6 +11,9 @@ import (
 // now is the process's clock. As in a real one, a step of the wall clock shows in it only at the next start.
 func (p *process) now() time.Time {
 	if at := p.stopped.Load(); at != 0 {
+		if p.wakesAfter.Add(-1) == 0 { // only the next reading shows the freeze
+			p.stopped.Store(0)
+		}
 		return time.Unix(0, at).Add(p.clock)
 	}
 	return time.Now().Add(p.clock)

@@ -72,6 +72,14 @@ var mutants = []mutant{
 		finding: "old",
 	},
 	{
+		name:    "the rest of a pass counts as later than its freeze",
+		file:    "../node/node.go",
+		right:   "n.eng.DateWrites(n.gate.Date)",
+		wrong:   "",
+		script:  "freeze-inside-a-pass",
+		finding: "old",
+	},
+	{
 		name:    "writes that waited through a cut run",
 		file:    "../node/view.go",
 		right:   "n.front.Suspect(p.suspects())",

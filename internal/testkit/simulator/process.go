@@ -46,6 +46,8 @@ type process struct {
 	lag     atomic.Int64       // by how many nanoseconds its copies are delayed
 	lagsTo  atomic.Value       // see delayCopies
 
+	wakesAfter atomic.Int64 // so many readings of its clock, if that is positive: strand_pass.go
+
 	losesAgreement atomic.Bool // see trip
 	lostAgreement  atomic.Bool
 	lagsInAll      atomic.Bool // not only in its copies

@@ -33,21 +33,27 @@ func (w *world) strand(a Act) bool {
 	calm := w.calm(victim.machine.site) && len(w.faults.cuts) == 0
 	others := slices.DeleteFunc(victim.machine.site.running(), func(p *process) bool { return p == victim })
 	w.mu.Unlock()
-	frozen := a.Options["by"] == "freeze"
+	inPass := a.Options["by"] == "pass"
+	frozen := inPass || a.Options["by"] == "freeze"
 	if !calm || len(others) == 0 || (frozen && len(others) == 1) {
 		return false
 	}
 
 	keys := keysServedBy(victim, strandedWrites)
 	var writers sync.WaitGroup
-	for i, key := range keys {
-		if conn, err := w.net.Dialer(strandedName)(context.Background(), victim.addr()); err == nil {
-			writers.Go(func() { writeLate(conn, key, strandedFor+time.Duration(i)*time.Second) }) // ends soon after that
+	if inPass {
+		readings := 1 + w.rnd.IntN(2*strandedWrites)
+		writers.Go(func() { w.writeInPass(victim, keys, readings) }) // ends soon after the freeze
+	} else {
+		for i, key := range keys {
+			if conn, err := w.net.Dialer(strandedName)(context.Background(), victim.addr()); err == nil {
+				writers.Go(func() { writeLate(conn, key, strandedFor+time.Duration(i)*time.Second) }) // ends soon after that
+			}
 		}
 	}
 	pass(time.Millisecond) // the node accepts them
 
-	w.net.Block(victim.host, strandedName, true)
+	w.net.Block(victim.host, strandedName, !inPass)
 	if frozen {
 		w.freeze(Act{Words: []string{victim.machine.name, strandedFor.String()}})
 	} else {
@@ -85,14 +91,12 @@ func keysServedBy(p *process, count int) (keys []string) {
 	return keys
 }
 
-// writeLate is the kernel of a client that has given a write up. Its errors say that the node has closed the connection.
+// writeLate is the kernel of a client that has given a write up.
 func writeLate(conn net.Conn, key string, after time.Duration) {
 	defer conn.Close()
 
 	pass(after)
-	_, _ = conn.Write(resp.AppendCommandStrings(nil, "SET", key, "given up"))
-	_ = conn.SetReadDeadline(time.Now().Add(callWait))
-	_, _ = conn.Read(make([]byte, 256))
+	giveUp(conn, resp.AppendCommandStrings(nil, "SET", key, "given up"))
 }
 
 func (w *world) checkStranded(entry *process, deletes []*call) {
@@ -110,7 +114,7 @@ func (w *world) checkStranded(entry *process, deletes []*call) {
 	for _, c := range reads {
 		w.result.Counts["checked: values"]++
 		if c.ok() && !c.reply.IsNull() {
-			w.report("old", "%s returns %s from a write that had waited in a socket, in spite of a later DEL", c.by, c.args[1])
+			w.report("old", "%s returns %s from a write that had waited through its failover, in spite of a later DEL", c.by, c.args[1])
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (d *author) addSlowness(seed uint64) {
 		d.say("wait %v", 2*calmAfter)
 	case seed%20 == 19:
 		d.say("wait %v", calmAfter+time.Second)
-		d.say("strand a by=%s", pick(d, []string{"cut", "freeze"}))
+		d.say("strand a by=%s", pick(d, []string{"cut", "freeze", "pass"}))
 		d.say("wait %v", 2*calmAfter)
 	case seed%60 == 57:
 		d.say("wait %v", calmAfter+time.Second)
