@@ -284,7 +284,7 @@ func placementKeys(v *Values) []Key {
 		{Name: "replica-rebuild", Default: RebuildEager, Example: RebuildLazy, Kind: oneOfOrEmpty(&v.ReplicaRebuild, RebuildEager, RebuildGentle, RebuildLazy), serverDefault: true,
 			Usage: "how replicas are rebuilt while a member is away, if after-crash is keep: with eager, a full node evicts its own keys for them as soon as a member has crashed; with gentle it waits two minutes for that member, as for a silent or restarting one; lazy is gentle, and a node with free memory also waits up to 30 seconds for a member that has saved"},
 		{Name: "refresh-hints", Default: HintsAuto, Example: HintsAll, Kind: oneOf(&v.RefreshHints, HintsAuto, HintsAll, HintsOff), strict: true,
-			Usage: "which clients get one MOVED to the same node after a crash, so that they reload their slot table; auto leaves out those that may be redis-py, which would then skip nodes in SCAN and FLUSHALL"},
+			Usage: "which clients get one MOVED to the same node after a crash, so that they reload their slot table; auto leaves out those that may be redis-py before 7.2, which would then skip nodes in SCAN and FLUSHALL"},
 	}
 }
 
