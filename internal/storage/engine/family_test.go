@@ -107,6 +107,35 @@ func TestLoginsWereLostAmongPagesNamedByWords(t *testing.T) {
 	}
 }
 
+// Logins that idle for nearly a whole turnover can go in the first turns of the main queue, although their family is
+// minor. With 12 seeds for each kind of name, 8 runs of 72 lost some, 17 at most. Only a class keeps them all.
+func TestLoginsThatIdleForNearlyATurnoverMostlyStay(t *testing.T) {
+	slowUnderRace(t)
+	const clickEvery, perSecond, logins = 10, 45, 10 * 45
+
+	lostIn := func(w *website, rounds int) (lost int) {
+		for second := range rounds * clickEvery {
+			lost += w.second(second%clickEvery*perSecond, perSecond)
+		}
+		return lost
+	}
+
+	for names := range pageNames {
+		w := newWebsite(t, names)
+		early := lostIn(w, 4) - logins
+		marked := w.marked(0, logins)
+		if late := lostIn(w, 2); early > logins/20 || late > 0 || marked < logins {
+			t.Errorf("%s: of %d logins, %d were lost at first and %d later, and %d were marked", names, logins, early, late, marked)
+		}
+	}
+
+	w := newWebsite(t, "URLs") // they cost most
+	w.SetKeyClasses(classesOf(t, "logins high session:*"))
+	if lost := lostIn(w, 4) - logins; lost > 0 {
+		t.Errorf("%d logins of a class were lost", lost)
+	}
+}
+
 func TestLoginsBeyondTheQuotaAllLostTheirMark(t *testing.T) {
 	slowUnderRace(t)
 	const clickEvery, perSecond, logins = 8, 220, 8 * 220 // a fifth of the bytes

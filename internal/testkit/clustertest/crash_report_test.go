@@ -121,11 +121,11 @@ func TestFullClusterLostItsKeysAndNeededNothing(t *testing.T) {
 
 				s.Kill("b")
 
-				// Under keep, the heirs go on to evict keys of their own for new copies. A fifth of all keys
-				// are lost then, with a deviation of over 1 % of them: lots decide whose cold copies a holder keeps.
+				// Under keep, the heirs go on to evict keys of their own for new copies. In 40 runs,
+				// 19 to 25 % of all keys were lost then, with a deviation of 1.5: lots decide whose cold copies a holder keeps.
 				s.pass(15)
 				st := s.status()
-				if len(st.Losses) != 1 || st.Losses[0].Keys < before/10 || st.Losses[0].Keys > before-st.Keys {
+				if len(st.Losses) != 1 || st.Losses[0].Keys < before/7 || st.Losses[0].Keys > before-st.Keys {
 					s.t.Errorf("%d of %d keys are left: %+v", st.Keys, before, st.Losses)
 				}
 				s.wantFinding("had no copy left and are lost")

@@ -72,20 +72,22 @@ func dieRefusing(s *Sim, name string) {
 }
 
 // After a silent death a survivor holds only about 300 copies, because its stand-ins take a part of the share.
-// The hot keys of the other must stay well below rank.HotPercent of those. Otherwise the bar for copies falls
-// among them, and lots decide which are kept.
+// With 200 hot keys, those of the other stay well below rank.HotPercent of these. With 400 the bar for copies can
+// fall among them, and lots decide which a second crash loses. The bounds for that come from 40 runs each.
 func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
 	silently := func(s *Sim, name string) { die(s, name) }
 
 	for _, c := range []twoCrashes{ // the engine's tests try all policies
-		{"s3fifo", 1, "refusing", dieRefusing, 400},
-		{"s3fifo", 1, "silent", silently, 200},
-		{"lfu", 2, "refusing", dieRefusing, 400},
-		{"lfu", 2, "silent", silently, 200},
-		{"volatile-lru", 1, "refusing", dieRefusing, 400},
-		{"volatile-lru", 1, "silent", silently, 200},
+		{"s3fifo", 1, "refusing", dieRefusing, 400, 0},
+		{"s3fifo", 1, "silent", silently, 200, 0},
+		{"s3fifo", 1, "silent", silently, 400, 60}, // 13 runs lost some, 32 at most
+		{"lfu", 2, "refusing", dieRefusing, 400, 0},
+		{"lfu", 2, "silent", silently, 200, 0},
+		{"lfu", 2, "silent", silently, 400, 80}, // 51 at most
+		{"volatile-lru", 1, "refusing", dieRefusing, 400, 0},
+		{"volatile-lru", 1, "silent", silently, 400, 0},
 	} {
-		t.Run(c.policy+"/"+c.form, func(t *testing.T) { simulate(t, c.play) })
+		t.Run(fmt.Sprint(c.policy, "/", c.form, "/", c.hotKeys), func(t *testing.T) { simulate(t, c.play) })
 	}
 }
 
@@ -95,6 +97,7 @@ type twoCrashes struct {
 	form     string
 	crash    func(s *Sim, name string)
 	hotKeys  int
+	mayLose  int // of those, in the second crash
 }
 
 func (c twoCrashes) play(t *testing.T, s *Sim) {
@@ -119,15 +122,17 @@ func (c twoCrashes) play(t *testing.T, s *Sim) {
 	}
 
 	// Nobody reads between the crashes, so only the heat of promoted copies tells what to copy.
-	for _, victim := range []string{"c", "b"} {
+	crash := func(victim string, mayLose int) {
 		pass(8 * time.Second)
 		c.crash(s, victim)
 		s.Settled(everySlot()...)
 
-		if left := h.hotLeft(); left != c.hotKeys {
+		if left := h.hotLeft(); left < c.hotKeys-mayLose {
 			t.Errorf("after the crash of %s, %d of %d hot keys are left", victim, left, len(h.hot))
 		}
 	}
+	crash("c", 0)
+	crash("b", c.mayLose)
 }
 
 // hotLeft counts the hot keys that their owners have, without reading them.
