@@ -14,6 +14,8 @@ const (
 	mostOfReplicas = 0.8
 	// grownOfReplicas takes its place while a member is away. Two survivors of three need 0.9 for a full default quota.
 	grownOfReplicas = 0.95
+	// heirsKeys is how many quotas of its own keys such a survivor has.
+	heirsKeys = 1.5
 )
 
 // Room is what a node has.
@@ -21,6 +23,7 @@ type Room struct {
 	Memory       int64
 	ReplicaShare float64 // of Memory; 0 if a full node keeps no replicas
 	Replicas     int     // of each key; at least 1 with a share
+	Buffers      int64   // what the process takes from Memory at present, if the policy evicts for that
 }
 
 // ForKeys returns how many bytes of its own keys the node can promise to all classes.
@@ -45,13 +48,14 @@ func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas boo
 	each, sum := r.Wishes(classes)
 	wished := float64(max(sum, 1))
 
-	r.Memory = usable
-	most := float64(r.ForKeys())
+	left := r
+	left.Memory = usable
+	most := float64(left.ForKeys())
 	mostGrown := most
 	times := 1.0
 	if replicas {
-		most = float64(r.ForReplicas())
-		mostGrown = float64(usable) * r.ReplicaShare * grownOfReplicas
+		most = r.forReplicasWithin(usable, wished, mostOfReplicas)
+		mostGrown = r.forReplicasWithin(usable, wished, grownOfReplicas)
 		times = float64(r.Replicas) * unevenReplicas
 	}
 
@@ -61,6 +65,16 @@ func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas boo
 	}
 
 	return int64(float64(each[class]) * times)
+}
+
+// forReplicasWithin returns a part of the replicas' share. Buffers lower it only if ordinary keys cannot pay for them.
+// On a small node they take a third of the memory after a few moves, and the next crash would find replicas missing.
+func (r Room) forReplicasWithin(usable int64, wished, part float64) float64 {
+	lowered := float64(usable) * r.ReplicaShare * part
+	whole := float64(min(usable+r.Buffers, r.Memory)) * r.ReplicaShare * part
+	besideKeys := float64(usable)*mostOfKeys - wished*heirsKeys
+
+	return max(lowered, min(whole, besideKeys))
 }
 
 // Wishes returns the bytes that each class asks for, and their sum.

@@ -272,6 +272,9 @@ func (e *Engine) quota(t *promises, class int, copies bool) int64 {
 // grownQuota returns the quota that a key class would have with a growth.
 func (e *Engine) grownQuota(t *promises, class int, copies bool, growth float64) int64 {
 	room := keyclass.Room{Memory: min(e.limit.Load(), e.arena.Reach()), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
+	if copies {
+		room.Buffers = e.evictedForOutside()
+	}
 
 	// A lowered limit counts at once, since a volatile policy evicts before it lowers the ceiling.
 	return room.QuotaWithin(min(e.ceiling.Load(), e.allowed()), t.classes, class, copies, growth)

@@ -103,12 +103,28 @@ func (e *Engine) shareOfRows() int64 {
 
 // shareLeft is how many bytes of copies a full engine keeps at present.
 func (e *Engine) shareLeft() int64 {
-	rows := e.shareOfRows()
-	if rows >= e.replicaLimit() {
-		return rows
+	limit := e.replicaLimit()
+	share := e.shareOfRows()
+	if share < limit {
+		share = max(share, e.leastShare())
 	}
 
-	return max(rows, e.leastShare())
+	// Memory outside lowers the share, but not the quotas in it. New copies still need a little room beside those.
+	if outside := e.evictedForOutside(); outside > 0 {
+		unlowered := limit + int64(float64(outside)*e.replicaShare)
+		share = max(share, min(e.promisedBytes(true)+limit/8, unlowered))
+	}
+
+	return share
+}
+
+// evictedForOutside returns what entries have given up for memory outside, or 0 under a policy that would refuse writes instead.
+func (e *Engine) evictedForOutside() int64 {
+	if !e.Evicts() {
+		return 0
+	}
+
+	return min(e.outside.Load(), e.limit.Load()/outsideShare)
 }
 
 // leastShare is for keys of a high class, and has a quarter of the share for new writes, logins and locks.
