@@ -33,16 +33,19 @@ func parseDigest(text []byte) (d digest) {
 	return digest{}
 }
 
-// kept is a compiled script. Nothing but trials and shelf changes.
+// kept is a compiled script. Nothing above trials changes.
 type kept struct {
 	shebang
-	digest     digest
-	sha        string // the digest in hexadecimal digits
-	size, code int    // bytes of the source, and compiled
-	main       vm.Value
-	trials     record
-	shelf      *shelf       // guarded by Engine.mu
-	ended      atomic.Int64 // runs that were stopped
+	digest digest
+	sha    string // the digest in hexadecimal digits
+	source string
+	code   int // bytes, compiled
+	main   vm.Value
+	trials record
+	shelf  *shelf       // guarded by Engine.mu
+	offer  uint64       // its number among the offers; likewise
+	era    atomic.Int64 // in which it was last put on offer
+	ended  atomic.Int64 // runs that were stopped
 }
 
 // refusal returns the error if the script's flags forbid this execution.
@@ -106,7 +109,6 @@ func (e *Engine) Load(source []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	e.keep(k, &e.loaded) // EVAL may have brought it before
 	return k.sha, nil
 }
 
@@ -115,8 +117,17 @@ func (e *Engine) Compile(source []byte) {
 	_, _ = e.load(source, loadTimeout, &e.evaled) // Run reports it
 }
 
-// load waits at most timeout for its turn to compile.
+// load keeps a script that a client has sent.
 func (e *Engine) load(source []byte, timeout time.Duration, on *shelf) (*kept, error) {
+	k, err := e.compile(source, timeout)
+	if err == nil {
+		e.keep(k, on)
+	}
+	return k, err
+}
+
+// compile finds or makes the compiled form. It waits at most timeout for its turn.
+func (e *Engine) compile(source []byte, timeout time.Duration) (*kept, error) {
 	if len(source) > MaxSource {
 		return nil, fmt.Errorf("the script is %d bytes, limit %d", len(source), MaxSource)
 	}
@@ -134,7 +145,8 @@ func (e *Engine) load(source []byte, timeout time.Duration, on *shelf) (*kept, e
 	if k != nil {
 		return k, nil
 	}
-	flags, body, err := cutShebang(strings.TrimPrefix(string(source), "\ufeff"))
+	text := string(source)
+	flags, body, err := cutShebang(strings.TrimPrefix(text, "\ufeff"))
 	if err != nil {
 		return nil, err
 	}
@@ -142,9 +154,7 @@ func (e *Engine) load(source []byte, timeout time.Duration, on *shelf) (*kept, e
 	if err != nil {
 		return nil, err
 	}
-	k = &kept{shebang: flags, digest: sum, sha: hex.EncodeToString(sum[:]), size: len(source), code: proto.Size(), main: proto.Main()}
-	e.keep(k, on)
-	return k, nil
+	return &kept{shebang: flags, digest: sum, sha: hex.EncodeToString(sum[:]), source: text, code: proto.Size(), main: proto.Main()}, nil
 }
 
 // shelf is the scripts that came in one way. A client that sends EVAL has the source at hand. One that has
@@ -170,22 +180,30 @@ func overfull(share int, shelves ...*shelf) bool {
 	return scripts > MaxScripts/share || bytes > MaxKept/share || code > maxKeptCode/share
 }
 
-// keep puts a script on a shelf. A loaded one stays where it is.
 func (e *Engine) keep(k *kept, on *shelf) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
+	e.shelve(k, on)
+}
+
+// shelve puts a script on a shelf, and on offer. A loaded one stays where it is. mu is held.
+func (e *Engine) shelve(k *kept, on *shelf) {
 	if at := e.scripts[k.digest]; at != nil {
-		if was := at.Value.(*kept).shelf; was == on || was == &e.loaded {
+		if was := at.Value.(*kept); was.shelf == on || was.shelf == &e.loaded {
+			if !e.isOffered(was) {
+				e.putOnOffer(was)
+			}
 			return
 		}
 		e.forget(at)
 	}
 
 	e.changes.Add(1)
+	e.putOnOffer(k)
 	k.shelf = on
 	e.scripts[k.digest] = on.recent.PushFront(k)
-	on.bytes += k.size
+	on.bytes += len(k.source)
 	on.code += k.code
 
 	for overfull(1, &e.loaded) {
@@ -201,7 +219,7 @@ func (e *Engine) forget(at *list.Element) {
 	k := at.Value.(*kept)
 	delete(e.scripts, k.digest)
 	k.shelf.recent.Remove(at)
-	k.shelf.bytes -= k.size
+	k.shelf.bytes -= len(k.source)
 	k.shelf.code -= k.code
 }
 
@@ -240,4 +258,6 @@ func (e *Engine) Flush() {
 	clear(e.scripts)
 	e.loaded = shelf{}
 	e.evaled = shelf{}
+	e.era.Add(1)
+	e.changed()
 }

@@ -50,11 +50,14 @@ type Engine struct {
 
 	triers  sync.Pool     // of *state, for trials
 	changes atomic.Uint64 // of scripts; written under mu
+	era     atomic.Int64  // see exec.SharedScripts; written under mu
 
 	mu      sync.Mutex
 	scripts map[digest]*list.Element // of *kept
 	loaded  shelf                    // by Load
 	evaled  shelf                    // by EVAL alone
+	offers  uint64                   // how often a script was put on offer
+	changed func()                   // see Watch
 	idle    []*state
 	running []*state // each at its index
 }
@@ -75,7 +78,7 @@ func New(logger *slog.Logger) *Engine {
 		Steps: MaxSteps, Time: MaxMillis * time.Millisecond, Source: MaxSource,
 		String: MaxString, Strings: MaxBytes, Objects: maxObjects, Pool: &vm.Pool{Limit: maxTogether},
 	}
-	return &Engine{log: logger, limits: limits, compiling: make(chan struct{}, 1), scripts: map[digest]*list.Element{}}
+	return &Engine{log: logger, limits: limits, compiling: make(chan struct{}, 1), scripts: map[digest]*list.Element{}, changed: func() {}}
 }
 
 // Run executes a script and appends its reply.

@@ -58,6 +58,9 @@ func (e *Engine) Try(r *exec.Script) {
 		e.triers.Put(s)
 		return
 	}
+	if r.Source != nil && !e.isOffered(k) {
+		e.keep(k, &e.evaled)
+	}
 	r.ReadOnly = r.ReadOnly || k.noWrites
 	s.script = r
 	reusable := s.run(k, true)

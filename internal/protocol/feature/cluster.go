@@ -51,3 +51,12 @@ func (c *Cluster) Of(id NodeID) Level {
 
 	return c.levels[id]
 }
+
+// Lowest returns the level that all members have.
+func (c *Cluster) Lowest() Level {
+	if c == nil {
+		return Current
+	}
+
+	return c.lowest.Level
+}
