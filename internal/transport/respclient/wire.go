@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -177,6 +178,10 @@ func (w *wire) read() error {
 		case reply == nil:
 			return err
 		case reply[0] == '>':
+			if string(reply) == replycode.SignOff && w.run.refusal == nil { // after a refused MULTI, its commands have run
+				w.unsent = w.head
+				return errSignedOff
+			}
 			if w.p.tracking != nil {
 				w.pushed(reply)
 			}
@@ -195,6 +200,8 @@ func (w *wire) read() error {
 		}
 	}
 }
+
+var errSignedOff = errors.New("the node has stopped")
 
 func (w *wire) deliver(reply []byte) {
 	c := w.pending[w.head].call

@@ -4,6 +4,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // dial starts connecting, unless that is under way or has just failed.
@@ -56,7 +58,7 @@ func (w *wire) connect() (conn net.Conn, listener *Exclusive, err error) {
 	}
 	capa := []string{"CLIENT", "CAPA"}
 	if o.Ordered {
-		capa = append(capa, "tryagain", "ordered")
+		capa = append(capa, "tryagain", "ordered", replycode.CapaSignOff)
 	}
 	if o.Capability != "" {
 		capa = append(capa, o.Capability)

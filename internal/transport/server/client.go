@@ -101,6 +101,7 @@ func (s *Session) clientCapa(words [][]byte) {
 	for _, word := range words {
 		s.declareOrder(word)
 		s.declareReading(word)
+		s.declareFeed(word)
 		s.declareReplicaAge(word)
 		if isWord(word, "TRYAGAIN") {
 			s.change(func(p *profile) { p.triesAgain = true })

@@ -303,6 +303,9 @@ func (s *Session) endDeferredPass() {
 	s.deferred.cutShort = s.inFlightFull()
 	if s.hasDeferred() {
 		s.deferred.tail.last = true
+		if s.id <= s.srv.parting.Load() {
+			s.part()
+		}
 	}
 	s.bookDeferred()
 	if s.mayWait && s.relayed {

@@ -43,6 +43,7 @@ type hub struct {
 	mu    sync.RWMutex
 	names [topics]map[string]subscribers
 	bytes int64 // see maxNames
+	feeds feeds
 
 	listening atomic.Int64 // sessions with a subscription
 }
@@ -54,6 +55,7 @@ type subscriptions struct {
 	total atomic.Int64
 
 	stranded *time.Timer // see closeIfStranded; guarded by the hub's mu
+	feed     *feed       // nil for an ordinary subscriber; likewise
 }
 
 // count is the number that replies to SUBSCRIBE and its relatives tell: shard
@@ -73,7 +75,8 @@ func (h *hub) room(s *Session, names [][]byte) (refusal string) {
 	for _, name := range names {
 		need += int64(len(name) + nameCost)
 	}
-	if s.subs != nil && s.subs.total.Load()+int64(len(names)) > maxSubscriptions || len(names) > maxSubscriptions {
+	_, isFeed := h.feeds.sessions[s] // it has those of all clients of a proxy
+	if !isFeed && (s.subs != nil && s.subs.total.Load()+int64(len(names)) > maxSubscriptions || len(names) > maxSubscriptions) {
 		return fmt.Sprintf(replycode.TooLarge+" a connection has at most %d subscriptions; use patterns, or more connections", maxSubscriptions)
 	}
 	if h.bytes+need > maxNames {
@@ -166,6 +169,8 @@ func (h *hub) evict(s *Session) {
 		return
 	}
 	s.subs.cancelClose()
+	s.subs.feed = nil
+	delete(h.feeds.sessions, s)
 	for t := range topics {
 		for name := range s.subs.of[t] {
 			h.drop(s, t, name)
@@ -175,42 +180,87 @@ func (h *hub) evict(s *Session) {
 
 // Publish sends a message to this server's subscribers of a channel or shard channel, once per
 // matching subscription, and counts them. It never blocks.
-func (s *Server) Publish(channel, message []byte, shard bool) (n int) {
+func (s *Server) Publish(channel, text []byte, shard bool) int {
+	return s.publish(&publication{channel: channel, text: text, shard: shard})
+}
+
+// PublishRelayed is Publish for a message that was published at another member.
+func (s *Server) PublishRelayed(origin string, channel, text []byte) int {
+	return s.publish(&publication{channel: channel, text: text, origin: origin})
+}
+
+func (s *Server) publish(m *publication) (n int) {
 	h := &s.hub
-	if h.listening.Load() == 0 {
+	if h.listening.Load() == 0 && (m.origin != "" || (!h.feeds.keeping.Load() && h.feeds.dropped.Load())) {
 		return 0
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	t, word := onChannel, "message"
-	if shard {
-		t, word = onShard, "smessage"
+	if m.origin == "" {
+		h.feeds.beforeMessage(m, s.o.Now)
 	}
-	if all := h.names[t][string(channel)]; len(all) > 0 {
-		w := resp.Writer{Proto: 3, Buf: make([]byte, 0, len(channel)+len(message)+64)}
-		w.Push(3)
-		w.BulkString(word)
-		w.Bulk(channel)
-		w.Bulk(message)
-		n += s.pushToAll(all, w.Buf)
+	if all := h.names[m.topic()][string(m.channel)]; all.take(m.origin) {
+		n += s.pushToAll(all, m.origin, m.encode())
 	}
-	if shard || len(h.names[onPattern]) == 0 {
+	if m.shard || len(h.names[onPattern]) == 0 {
 		return n
 	}
-	name := string(channel)
+	name := string(m.channel)
 	for pattern, all := range h.names[onPattern] {
-		if !matchName(pattern, name) {
-			continue
+		if matchName(pattern, name) && all.take(m.origin) {
+			n += s.pushToAll(all, m.origin, m.encodeFor(pattern))
 		}
-		w := resp.Writer{Proto: 3, Buf: make([]byte, 0, len(pattern)+len(channel)+len(message)+80)}
-		w.Push(4)
-		w.BulkString("pmessage")
-		w.BulkString(pattern)
-		w.Bulk(channel)
-		w.Bulk(message)
-		n += s.pushToAll(all, w.Buf)
 	}
 	return n
+}
+
+// take reports whether any of them gets a message from an origin. hub.mu is held.
+func (all subscribers) take(origin string) bool {
+	for s := range all {
+		if s.subs.takes(origin) {
+			return true
+		}
+	}
+	return false
+}
+
+// publication is a message that is being published.
+type publication struct {
+	channel, text []byte
+	shard         bool
+	origin        string // the ID of the member that has relayed it; "" if it is published here
+}
+
+func (m *publication) topic() topic {
+	if m.shard {
+		return onShard
+	}
+	return onChannel
+}
+
+// encode returns the push for the subscribers of the channel, and encodeFor that for those of a pattern.
+func (m *publication) encode() []byte {
+	word := "message"
+	if m.shard {
+		word = "smessage"
+	}
+
+	w := resp.Writer{Proto: 3, Buf: make([]byte, 0, len(m.channel)+len(m.text)+64)}
+	w.Push(3)
+	w.BulkString(word)
+	w.Bulk(m.channel)
+	w.Bulk(m.text)
+	return w.Buf
+}
+
+func (m *publication) encodeFor(pattern string) []byte {
+	w := resp.Writer{Proto: 3, Buf: make([]byte, 0, len(pattern)+len(m.channel)+len(m.text)+80)}
+	w.Push(4)
+	w.BulkString("pmessage")
+	w.BulkString(pattern)
+	w.Bulk(m.channel)
+	w.Bulk(m.text)
+	return w.Buf
 }
 
 // Receivers returns what Publish would, without sending anything.
@@ -257,6 +307,9 @@ func (s *Server) LeaveShards(gone func(channel string) bool) {
 			continue
 		}
 		for s := range all {
+			if s.subs.feed != nil {
+				continue
+			}
 			left := h.drop(s, onShard, name)
 			w := resp.Writer{Proto: 3}
 			w.Push(3)

@@ -437,7 +437,7 @@ func (c *loopConn) afterPass(data []byte, n int, v verdict, slot int) {
 		c.l.backlog = append(c.l.backlog, c)
 	}
 	if !c.hasRest && c.state == serving && c.s.stop.Load() == stopDrain {
-		c.finish()
+		c.drain()
 	}
 	c.scheduleFlush()
 }

@@ -22,6 +22,8 @@ func ListenShared(addr string) (net.Listener, error) { return net.Listen("tcp", 
 
 func emptyBacklog(net.Listener) {}
 
+func hasSuccessor(net.Listener) bool { return false }
+
 func (*stdTransport) hungUp() bool { return false }
 
 func tryUring() error { return errors.New("it needs Linux") }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // connState says what a connection of a loop is doing.
@@ -257,10 +259,19 @@ func (c *loopConn) checkStop() {
 		c.cut()
 	case stopDrain:
 		if c.state == serving && !c.onWorker && !c.hasRest {
-			c.finish()
+			c.drain()
 			c.scheduleFlush()
 		}
 	}
+}
+
+// drain is finish for a session that was asked to end.
+func (c *loopConn) drain() {
+	if c.s.signsOff() {
+		c.borrowReplyBuffer()
+		c.s.w.Buf = append(c.s.w.Buf, replycode.SignOff...)
+	}
+	c.finish()
 }
 
 // finish stops executing commands. The connection closes once its replies are sent.

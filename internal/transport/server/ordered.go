@@ -33,9 +33,25 @@ func (s *Session) declareOrder(word []byte) {
 	if isWord(word, "ORDERED") && s.refused == nil {
 		s.refused = refusedSlots{}
 	}
+	if string(word) == replycode.CapaSignOff {
+		s.change(func(p *profile) { p.signsOff = true })
+	}
 	if digits, ok := bytes.CutPrefix(word, []byte("resume=")); ok {
 		slot, _ := resp.ParseInt(digits)
 		delete(s.refused, uint16(slot))
+	}
+}
+
+// Ordered reports whether the client has said CLIENT CAPA ordered, as a proxy does.
+func (s *Session) Ordered() bool { return s.refused != nil }
+
+// signsOff reports whether a session that executes nothing more should end with replycode.SignOff.
+func (s *Session) signsOff() bool {
+	select {
+	case <-s.srv.quit:
+		return s.profile.Load().signsOff && !s.hasDeferred() && !s.closing
+	default:
+		return false
 	}
 }
 

@@ -83,7 +83,7 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 		n := s.srv.hub.add(s, does.topic, name)
 		s.subscribed(does.word, name, n)
 	}
-	if does.topic != onShard {
+	if does.topic != onShard || s.isFeed() {
 		return
 	}
 	// The slot may have left between the look and the subscription.
@@ -115,7 +115,7 @@ func (s *Session) maySubscribe(t topic, args [][]byte) (refusal string) {
 	switch {
 	case t == onShard && s.timer.inExec: // Redis lets the other two kinds pass
 		return "ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client"
-	case t == onShard:
+	case t == onShard && !s.isFeed():
 		if refusal := s.srv.o.Handler.KeepsShards(args); refusal != "" {
 			return refusal
 		}

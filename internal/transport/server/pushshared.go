@@ -35,8 +35,8 @@ func (m *sharedMessage) release(srv *Server) {
 	}
 }
 
-// pushToAll hands msg to the sessions, and counts those that took it.
-func (s *Server) pushToAll(all subscribers, msg []byte) (n int) {
+// pushToAll hands msg to the sessions that get those of its origin, and counts those that took it.
+func (s *Server) pushToAll(all subscribers, origin string, msg []byte) (n int) {
 	var shared *sharedMessage
 	if len(all) >= shareFrom {
 		shared = s.share(msg)
@@ -44,7 +44,7 @@ func (s *Server) pushToAll(all subscribers, msg []byte) (n int) {
 	}
 
 	for session := range all {
-		if session.push(msg, shared) {
+		if session.subs.takes(origin) && session.push(msg, shared) {
 			n++
 		}
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
@@ -92,7 +94,18 @@ func (s *Server) Subscribers(channel []byte, shard bool) (subscriptions, names i
 func (s *Server) Forward(kind command.ID, name, msg []byte) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
-	s.pushToAll(s.hub.names[subscribing[kind].topic][string(name)], msg)
+	s.pushToAll(s.hub.names[subscribing[kind].topic][string(name)], "", msg)
+}
+
+// CloseSubscribers ends the sessions that subscribe to a name, after their replies.
+func (s *Server) CloseSubscribers(kind command.ID, name string) {
+	s.hub.mu.RLock()
+	sessions := slices.Collect(maps.Keys(s.hub.names[subscribing[kind].topic][name]))
+	s.hub.mu.RUnlock()
+
+	for _, c := range sessions {
+		c.interrupt(stopDrain)
+	}
 }
 
 // subscribesTo has the command for each kind of topic.
@@ -144,19 +157,6 @@ func (s *Server) EachSubscription(fn func(session *Session, kind command.ID, nam
 			}
 		}
 	}
-}
-
-// StopAccepting closes the listener and goes on serving the sessions. If another process listens
-// on the same port (see ListenShared), new connections go there and none is reset.
-func (s *Server) StopAccepting() {
-	s.mu.Lock()
-	all := []net.Listener{s.o.Listener, s.o.DialectListener, s.listener, s.second} // loops have replaced the former
-	s.mu.Unlock()
-	for _, ln := range all {
-		emptyBacklog(ln)
-	}
-	s.deaf.Store(true)
-	s.closeListeners()
 }
 
 // ShedStalled closes the sessions that read nothing while the budget is used up, until ctx ends.

@@ -26,6 +26,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -179,6 +180,7 @@ type Server struct {
 	failures    failures // of logins
 	unsupported unsupportedLedger
 	maxClients  atomic.Int64
+	idle        idleLimit
 
 	preAuth, normal, peer atomic.Pointer[resp.Limits]
 	maxValue              atomic.Int64
@@ -218,6 +220,7 @@ type Server struct {
 	stopping   bool // no new sessions
 	closed     bool
 
+	parting    atomic.Uint64  // up to which ID sessions end after their next reply; see Part
 	deaf       atomic.Bool    // StopAccepting has closed the listener
 	nextDenial atomic.Int64   // the time since started from which a denial is reported again
 	rejecting  atomic.Int32   // connections that are being refused
@@ -249,7 +252,7 @@ func New(o Options) (*Server, error) {
 		quit:           make(chan struct{}),
 		largeReplyLock: make(chan struct{}, 1),
 		budget:         budget{limit: o.BufferLimit},
-		hub:            hub{relay: o.Relay, names: [topics]map[string]subscribers{{}, {}, {}}},
+		hub:            hub{relay: o.Relay, names: [topics]map[string]subscribers{{}, {}, {}}, feeds: feeds{sessions: subscribers{}}},
 		monitors:       monitors{all: subscribers{}},
 		started:        o.Now(),
 		realClock:      realClock,
@@ -260,6 +263,8 @@ func New(o Options) (*Server, error) {
 	if o.Ledger != nil {
 		s.SetLedger(o.Ledger)
 	}
+	s.idle.changed = await.NewSignal()
+	s.SetIdleTimeout(o.IdleTimeout)
 	s.HoldAfter(time.Time{})
 	s.SetNotable(-1, -1, -1, false)
 	s.preAuth.Store(new(resp.PreAuthLimits()))
@@ -320,9 +325,7 @@ func (s *Server) Start() error {
 	if err := s.startMore(); err != nil {
 		return err
 	}
-	if s.o.IdleTimeout > 0 {
-		s.work.Go(s.closeIdleClients) // ends when the server stops
-	}
+	s.work.Go(s.closeIdleClients) // ends when the server stops
 	if s.late.judge != nil {
 		s.work.Go(s.watchReach) // ends when the server stops
 	}
@@ -373,10 +376,8 @@ func (s *Server) closeListeners() {
 // replies and closed. If ctx ends first, it closes the remaining sessions, waits for their running
 // commands and returns the context's error.
 func (s *Server) Drain(ctx context.Context) error {
-	for _, c := range s.stop() {
-		c.interrupt(stopDrain)
-	}
 	cancelCut := context.AfterFunc(ctx, s.cut)
+	s.drainSessions(ctx, s.stop())
 	s.work.Wait()
 	var err error
 	if !cancelCut() {

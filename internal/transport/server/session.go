@@ -109,6 +109,7 @@ type profile struct {
 	proto                     int
 	readOnly, triesAgain      bool
 	readsFresh                bool
+	signsOff                  bool
 	noEvict                   bool
 }
 

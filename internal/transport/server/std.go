@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 const (
@@ -184,7 +185,12 @@ func (t *stdTransport) loop() bool {
 			t.shrink(firstRead)
 		}
 	}
-	return t.s.closing || t.s.stop.Load() == stopDrain
+	drained := t.s.stop.Load() == stopDrain
+	if drained && t.s.signsOff() {
+		t.s.w.Buf = append(t.s.w.Buf, replycode.SignOff...)
+		return t.send()
+	}
+	return t.s.closing || drained
 }
 
 // read waits for bytes and reports whether there are any.
