@@ -183,6 +183,7 @@ func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte
 		w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
 	case !n.Refuses(cmd, w):
 		admitted := n.gate.Awake() // the server has let it in, so a closed gate means a standstill since
+		n.scripts.Fetch(n.scripts.Lacking(nil, cmd, args))
 		n.AwaitFresh()
 		proto := w.Proto
 		w.Proto = 3 // the sender converts the reply to its client's protocol

@@ -44,6 +44,7 @@ type clientState struct {
 	patience *protection.Patience // nil until one of its reads has waited
 	lastWait *lastWait            // nil before its first WAIT
 
+	keylessIn uint64 // see noteKeyless
 	redirects redirectStreak
 	seen      *protection.Seen // nil until it reads while a rule has early
 }
@@ -198,6 +199,7 @@ func aboutScripts(cmd *command.Command) bool {
 func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) (done bool) {
 	st := openState(s)
 	if mayWait {
+		n.fetchScriptsOf(t)
 		n.long.Add(1)
 		defer n.long.Add(-1)
 	} else if t.Len() > maxLoopCommands || st.wide && !t.Failed() {
@@ -221,6 +223,9 @@ func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 		case keys != exec.NoKeys:
 			slot, hasSlot = own, true
 		}
+	}
+	if !st.keyed {
+		n.noteKeyless(s)
 	}
 	var tx *engine.Txn
 	if hasSlot {

@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/node/purge"
+	"github.com/ringcache/ringcache/internal/node/scriptshare"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/node/setting"
@@ -110,6 +111,7 @@ type Node struct {
 	hotspots      *hotspot.Service
 	protect       *protect.Service // protect.go
 	purges        *purge.Service
+	scripts       *scriptshare.Service // nil if they are not shared
 	deleter       Deleter
 	messageRelay  messageRelay
 	refreshHints  refreshHints
@@ -250,6 +252,7 @@ func (n *Node) openHandoff() {
 // before that server executes commands.
 func (n *Node) Attach(f Front) {
 	n.front = f
+	n.openFeeds()
 	n.memory.attach(f)
 	f.SetMaxValue(n.eng.MaxValue())
 	n.secrets.Begin(f.Users().Credentials())

@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -76,6 +77,11 @@ type Front interface {
 	Publish(channel, message []byte, shard bool) int
 	Receivers(channel []byte, shard bool) int // whom Publish would count
 	LeaveShards(gone func(channel string) bool)
+	PublishRelayed(origin string, channel, message []byte) int
+	// These serve the feeds of proxies: feeds.go.
+	SetMembers([]msgfeed.Member)
+	KeepRecent(on bool)
+	NoteTurn()
 	// HoldAfter makes every batch of commands after t call AwaitFresh first. The zero
 	// time turns that off.
 	HoldAfter(t time.Time)

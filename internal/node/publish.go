@@ -52,11 +52,19 @@ type relayQueue struct {
 // Register implements service.Service.
 func (c *messageRelay) Register(r *service.Registry) {
 	r.MemberCommand(c.publishFromPeer, command.RCPublish)
-	r.LoopCommand(func(_ Session, cmd *command.Command, args [][]byte, w *resp.Writer, _ bool) bool {
+	r.LoopCommand(func(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, _ bool) bool {
+		if cmd.ID == command.Publish {
+			// Nothing else would tell a proxy that only publishes to turn to another node, before this one closes.
+			if c.n.draining.Load() && isProxy(s) && c.n.moved(s, 0, w) {
+				return true
+			}
+			c.n.noteKeyless(s)
+		}
 		c.publishCommand(cmd, args, w)
 		return true
 	}, command.Publish, command.SPublish)
 
+	c.n.registerFeeds(r)
 	r.Hook(service.Hooks{RunWithServer: c.shardLoop, Leave: c.close, Figures: func(st *stats.Node, _ info.Selection) {
 		st.Clients.MessagesSent = c.sent.Load()
 		st.Clients.MessagesDropped = c.dropped.Load()
@@ -68,6 +76,9 @@ func (c *messageRelay) publishCommand(cmd *command.Command, args [][]byte, w *re
 	shard := cmd.ID == command.SPublish
 	if shard && c.n.moved(nil, ring.Slot(args[1]), w) {
 		return
+	}
+	if shard && c.n.front != nil && !c.n.eng.Serving(ring.Slot(args[1])) { // the publisher is here before its slot
+		c.n.front.NoteTurn()
 	}
 	w.Int(int64(c.deliver(args[1], args[2], shard)))
 }
@@ -199,15 +210,16 @@ func (c *messageRelay) close() {
 }
 
 // publishFromPeer answers RC.PUBLISH <channel> <message> [<channel> <message> ...].
-func (c *messageRelay) publishFromPeer(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
+func (c *messageRelay) publishFromPeer(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
 	if len(args)%2 != 1 {
 		w.Error("ERR a channel without a message")
 		return
 	}
 	heard := 0
+	origin := from.String()
 	for i := 1; i < len(args); i += 2 {
 		if c.n.front != nil {
-			heard += c.n.front.Publish(args[i], args[i+1], false)
+			heard += c.n.front.PublishRelayed(origin, args[i], args[i+1])
 		}
 	}
 	w.Int(int64(heard))

@@ -58,6 +58,10 @@ func (h *hearing) Publish(channel, message []byte, shard bool) int {
 	return 2
 }
 
+func (h *hearing) PublishRelayed(_ string, channel, message []byte) int {
+	return h.Publish(channel, message, false)
+}
+
 func TestPublish(t *testing.T) {
 	n := alone(t, nil)
 	h := &hearing{}

@@ -89,6 +89,9 @@ func (n *Node) execute(r *request) (done bool) {
 func (n *Node) route(r *request) (done bool) {
 	slot, keys := exec.SlotOf(r.cmd, r.args)
 	r.slot = slot
+	if keys == exec.NoKeys && r.cmd.ID.Is(command.Script) {
+		n.noteKeyless(r.session)
+	}
 	switch {
 	case r.mayWait:
 	case r.cmd.ID.Is(command.Script):
@@ -96,8 +99,8 @@ func (n *Node) route(r *request) (done bool) {
 	case keys == exec.NoKeys:
 		return false
 	}
-	if id := r.cmd.ID; (id == command.Eval || id == command.EvalRO) && n.o.Scripts != nil {
-		n.compileScript(r.args[1])
+	if aboutScripts(r.cmd) {
+		n.prepareScripts(r.cmd, r.args)
 	}
 	r.mayWiden = r.cmd.ID.Is(command.Script)
 	switch {
@@ -118,6 +121,9 @@ func (n *Node) route(r *request) (done bool) {
 		n.run(r, nil)
 		if r.wantsAll {
 			n.runWide(r, false)
+		}
+		if r.cmd.ID == command.ScriptFlush {
+			n.scripts.Flushed()
 		}
 	case n.refreshHints.owes(r.session) && n.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && n.get(r.session, slot, r.args[1], r.w):

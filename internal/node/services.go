@@ -33,6 +33,7 @@ func (n *Node) openServices() {
 	add(&n.inPlace)
 	add(&n.former)
 	add(&n.messageRelay)
+	add(w.openScripts())
 	add(w.openIntrospect())
 	add(w.openControl()) // adds to the figures of handovers
 	add(w.openHistory()) // leaves after the links and the copies, with their last events

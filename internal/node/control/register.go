@@ -38,7 +38,15 @@ func (s *Service) Register(r *service.Registry) {
 			return nil, fmt.Errorf("the count %.32q is no whole number from 0 to 2^48", args[0])
 		}
 
-		s.Record(event.New(event.ProxyFailed, count, args[1]))
+		code := event.ProxyFailed
+		if len(args) > 2 {
+			code = event.ProxyRejected
+		}
+		if len(args) > 3 || (len(args) == 3 && !strings.EqualFold(args[2], "CONNECTIONS")) {
+			return nil, errors.New("syntax error")
+		}
+
+		s.Record(event.New(code, count, args[1]))
 		return nil, nil
 	})
 	r.Operator(command.RingNote, func(c service.Caller, args []string) (any, error) { return nil, s.note(c.UserName(), args) })

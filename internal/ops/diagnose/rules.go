@@ -42,6 +42,7 @@ var rules = []rule{
 	{name: "overloaded", member: overloaded},
 	{name: "late", member: late},
 	{name: "client_limit", member: clientLimit},
+	{name: "proxy_client_limit", cluster: proxyClientLimit},
 	{name: "large_values", member: largeValues},
 	{name: "logins", member: logins},
 	{name: "degraded", member: degraded},

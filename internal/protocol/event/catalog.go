@@ -61,6 +61,7 @@ const (
 	ValueRefused  Code = "refused.value"
 	Unsupported   Code = "refused.command"
 	ProxyFailed   Code = "proxy.failed"
+	ProxyRejected Code = "proxy.rejected"
 	Redirected    Code = "client.redirected"
 	Denied        Code = "client.denied"
 	HeavyClients  Code = "client.heavy"
@@ -163,6 +164,7 @@ var catalog = map[Code]struct {
 	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
 	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},
 	Unsupported:   {hasTerms, "{0} from {2} was refused: {1}", "来自 {2} 的 {0} 被拒绝：{1}"},
+	ProxyRejected: {0, "the proxy {1} has refused {0} connections", "代理 {1} 拒绝了 {0} 个连接"},
 	ProxyFailed:   {0, "the proxy {1} failed {0} requests", "代理 {1} 有 {0} 个请求失败"},
 	Redirected:    {0, "the client {0} (library: {1}) keeps getting MOVED", "客户端 {0}（客户端库：{1}）持续收到 MOVED"},
 	Denied:        {0, "protected mode refused the client {0}", "保护模式拒绝了客户端 {0}"},

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -145,6 +146,20 @@ func (s *Sim) Kill(name string) {
 		s.Gossip.Kill(name)
 	}
 	s.Net.Kill(name)
+	s.close(n)
+}
+
+// Stop ends a node as SIGTERM does.
+func (s *Sim) Stop(name string) {
+	s.tb.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+
+	n := s.Get(name)
+	if err := errors.Join(n.Node.Drain(ctx), n.srv.Drain(ctx)); err != nil {
+		s.tb.Fatal(err)
+	}
+	n.dead = true
 	s.close(n)
 }
 

@@ -78,6 +78,7 @@ func Draw(seed uint64) Script {
 	d.addCompression(seed)
 	d.addSlowness(seed)
 	d.addClass(seed)
+	d.addLua(seed)
 	return d.script
 }
 
