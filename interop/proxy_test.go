@@ -53,6 +53,7 @@ func TestProxyClients(t *testing.T) {
 	t.Run("node-redis", func(t *testing.T) {
 		drive(t, "node", "testdata/proxy.js", npmModule(t, "redis", nodeRedisVersion), port)
 	})
+	t.Run("ioredis", func(t *testing.T) { drive(t, "node", "testdata/proxy_ioredis.js", ioredis(t), port) })
 	t.Run("go-redis", func(t *testing.T) { goRedisThroughProxy(t, addr) })
 	t.Run("libmemcached", func(t *testing.T) {
 		redistest.Program(t, "memccapable")

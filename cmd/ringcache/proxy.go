@@ -32,7 +32,7 @@ import (
 )
 
 const (
-	// proxyNotice is how long /readyz fails before a proxy stops listening.
+	// proxyNotice is how long /readyz fails before a proxy begins to drain.
 	proxyNotice = 2 * time.Second
 	// proxyGrace is how long it then serves clients that stay busy.
 	proxyGrace = 5 * time.Second
@@ -137,7 +137,8 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 	o, keys, alone := &c.Options, &c.Proxy, node == ""
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", MaxDedicated: keys.Links,
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
-		WholeTransactions: !keys.SplitTransactions,
+		Split:             proxy.Splitting(keys.SplitTransactions),
+		CloseAfterGap:     keys.OnMessageGap == "close",
 		WaitForHungNodes:  keys.FailFast == "off",
 		FailHungSooner:    keys.FailFast == "on",
 		ReplicaReads:      keys.ReplicaReads,
@@ -146,7 +147,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
-			Ledger: room, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone}}
+			Ledger: room, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone, IdleTimeout: o.IdleTimeout}}
 	if po.Server.TLS, err = proxyTLS(ctx, o); err != nil {
 		return nil, err
 	}
@@ -163,6 +164,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 	}
 	if !alone {
 		po.Addr = keys.Addr
+		po.Server.IdleTimeout = keys.IdleTimeout
 	}
 	if u := &po.Upstream; len(u.Addrs) == 0 {
 		u.Addrs, u.Password = []string{node}, cmp.Or(u.Password, o.Password)

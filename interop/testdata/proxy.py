@@ -14,6 +14,14 @@ assert r.delete(*data) == 1000
 assert r.pipeline().incr("{a}1").incr("{a}2").execute() == [1, 1]
 assert r.pipeline(transaction=False).incr("a").incr("b").execute() == [1, 1]
 assert r.transaction(lambda p: (p.multi(), p.incr("a")), "a") == [2]
+try:
+    r.pipeline().incr("a").get("b").execute()
+    raise AssertionError("a transaction across slots was split unasked")
+except redis.ResponseError as refusal:
+    assert "split-transactions" in str(refusal), refusal
+assert r.config_set("split-transactions", "all")
+assert r.pipeline().incr("a").get("b").incr("b").mget("a", "b").execute() == [3, "1", 2, ["3", "2"]]
+assert r.config_set("split-transactions", "on")
 with r.lock("lock", timeout=60):
     assert r.exists("lock")
 sub = r.pubsub()

@@ -109,7 +109,8 @@ func (r *Report) judgeSlots(cmd *command.Command, evidence string) {
 	case cmd.ID == command.SwapDB:
 		r.find(Verdicts{Yes, No, No}, evidence, "the nodes of a cluster cannot all swap databases at the same instant")
 	case cmd.ID == command.Exec:
-		r.find(Verdicts{Yes, Check, Check}, evidence, "a transaction's keys need one hash tag; the proxy also takes any keys if all commands are plain writes")
+		r.find(Verdicts{Yes, Check, Check}, evidence, "a transaction's keys need one hash tag; the proxy also takes any keys for plain writes, and with "+
+			"split-transactions: all for any commands without WATCH; it is then atomic only per slot, and a retry may count twice")
 	case cmd.ID.Is(command.Script):
 		r.find(Verdicts{Yes, Check, Check}, evidence, "a script has to declare its keys, and they need one hash tag")
 	case cmd.ID == command.Rename, cmd.ID == command.MSetEx:

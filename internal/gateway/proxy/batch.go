@@ -2,9 +2,11 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"iter"
 	"slices"
-	"strconv"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -13,125 +15,244 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
-// Cache frameworks wrap a batch of writes in MULTI to save round trips, not for atomicity. Such a
-// transaction is split into one for each slot. The loop is locked in all of this.
+// This file runs a transaction across slots as one for each slot; transactions.go says which may be.
+// The loop is locked in all of this.
 
-const errCrossSlotExec = errCrossSlot + "; the proxy splits only transactions of unconditional writes, deletes and expiries " +
-	"without WATCH, if split-transactions is on; give the keys one {hash tag}"
+// stage orders the parts of a batch. One begins when the one before has been answered.
+type stage uint8
 
-// isUnconditional reports whether a command has the same effect whatever its keys hold, so that a
-// batch of them can be repeated after a partial failure.
-func isUnconditional(c Command) bool {
-	switch c.Spec.Name {
-	case "mset":
-		return len(c.Args)%2 == 1
-	case "del", "unlink", "persist", "hset", "hmset", "hdel", "sadd", "srem", "zrem":
-		return c.Spec.Parent == nil
-	case "expire", "pexpire", "expireat", "pexpireat":
-		return len(c.Args) == 3
-	case "zadd": // options stand before the first score
-		_, err := strconv.ParseFloat(string(c.Args[2]), 64)
-		return err == nil
-	}
-	return c.Spec.Overwrites(c.Args)
-}
-
-// isBatchWrite reports whether a transaction holds nothing but unconditional writes.
-func isBatchWrite(queued []Command) bool {
-	return !slices.ContainsFunc(queued, func(c Command) bool { return !isUnconditional(c) })
-}
-
-// isCachedMGet reports whether a transaction is PTTL of some keys and then MGET. That is how rueidis fills
-// its cache, and MGET is atomic only per slot anyway.
-func isCachedMGet(queued []Command) bool {
-	other := slices.IndexFunc(queued, func(c Command) bool { return c.Spec.ID != command.PTTL })
-	return other > 0 && other == len(queued)-1 && queued[other].Spec.ID == command.MGet
-}
+const (
+	loadsStage   stage = iota // SCRIPT LOAD, whose scripts the others may call
+	keysStage                 // all commands with keys
+	keylessStage              // a message must not announce a write that is still on its way
+)
 
 // batch is a transaction across slots.
 type batch struct {
 	r        *request
 	commands int
-	pieces   []piece // in the order of the commands and their keys
-	size     int     // of the pieces' replies
-	left     int     // slots that have not answered
+	pieces   []piece      // in the order of the commands and their keys
+	waiting  []*slotBatch // those of later stages
+	size     int          // of the pieces' replies
+	keys     []int        // scratch space
+	left     int          // slots of this stage that have not answered
 }
 
-// piece is a command of a batch, or its part for one key.
+// piece is a command of a batch, or its part for one slot.
 type piece struct {
 	Command
-	of    int // the command's place in the transaction
-	reply resp.Value
+	of    int    // the command's place in the transaction
+	slot  int    // or noKeys
+	reply []byte // encoded; if it is set from the start, the piece is not sent
 }
 
 // slotBatch is the pieces of one slot, which are executed atomically.
 type slotBatch struct {
 	call   respclient.Call
 	of     *batch
+	stage  stage
 	pieces []*piece
 }
 
 func (r *request) splitBatch(queued []Command) {
-	b := &batch{r: r, commands: len(queued)}
-	for i, c := range queued {
-		b.add(c, i)
-	}
-	if len(b.pieces) > maxParts {
-		r.fail(fmt.Sprintf(replycode.TooLarge+" the transaction has %d keys in several slots, limit %d; send fewer at once", len(b.pieces), maxParts))
+	b := &batch{r: r}
+	if refusal := b.cut(queued); refusal != "" {
+		r.fail(refusal)
 		r.complete()
 		return
 	}
-	slots := b.bySlot()
-	b.left = len(slots)
-	pipe := r.c.pipe
-	for _, s := range slots {
-		pipe.Submit(s.encode())
+
+	for _, s := range b.waiting {
+		s.encode()
+	}
+	b.beginStage(r.call.Deadline)
+}
+
+// cut makes the pieces and their groups, or tells why the transaction cannot be split. It needs no lock.
+func (b *batch) cut(queued []Command) (refusal string) {
+	b.commands = len(queued)
+	for i, c := range queued {
+		if refusal := b.add(c, i); refusal != "" {
+			return refusal
+		}
+	}
+
+	b.groupBySlot()
+	return b.supplyScripts()
+}
+
+// add cuts one command into pieces.
+func (b *batch) add(c Command, place int) (refusal string) {
+	id := c.Spec.ID
+	slot := c.slot(&b.keys, noKeys)
+
+	switch {
+	case id == command.MSet && len(c.Args)%2 == 0:
+		b.pieces = append(b.pieces, piece{of: place, reply: []byte("-" + errOddMSet + "\r\n")})
+	case slot != crossSlot:
+		b.pieces = append(b.pieces, piece{Command: c, of: place, slot: slot})
+	case countsKeys(id):
+		b.addBySlot(c, place)
+	case kinds[id] == splittable:
+		b.addByKey(c.Spec, c.Args[:1], slices.Chunk(c.Args[1:], c.Spec.Step), nil, place)
+	case isPlainMSetEx(&c):
+		pairs, options := cutMSetEx(c.Args)
+		b.addByKey(c.Spec, [][]byte{c.Args[0], []byte("1")}, slices.Chunk(pairs, 2), options, place)
+	default:
+		return errCrossSlot + "; the proxy cannot split '" + c.Spec.FullName() + "', so nothing was executed; give its keys one {hash tag}"
+	}
+
+	if len(b.pieces) > maxParts {
+		return fmt.Sprintf(replycode.TooLarge+" the transaction has more than %d keys in several slots, the limit; send fewer at once", maxParts)
+	}
+	return ""
+}
+
+// addByKey makes a piece of each key and its value. It stops beyond maxParts.
+func (b *batch) addByKey(spec *command.Command, head [][]byte, keys iter.Seq[[][]byte], options [][]byte, place int) {
+	for own := range keys {
+		if len(b.pieces) > maxParts {
+			return
+		}
+
+		c := Command{Spec: spec, Args: slices.Concat(head, own, options)}
+		b.pieces = append(b.pieces, piece{Command: c, of: place, slot: int(ring.Slot(own[0]))})
 	}
 }
 
-// add cuts a command into pieces.
-func (b *batch) add(c Command, place int) {
-	if kinds[c.Spec.ID] != splittable {
-		b.pieces = append(b.pieces, piece{Command: c, of: place})
-		return
-	}
-	for own := range slices.Chunk(c.Args[1:], c.Spec.Step) {
-		b.pieces = append(b.pieces, piece{Command: Command{Spec: c.Spec, Args: slices.Concat(c.Args[:1], own)}, of: place})
+// addBySlot makes a piece of each slot's keys, so that a command may have any number of them.
+func (b *batch) addBySlot(c Command, place int) {
+	pieceOf := map[uint16]int{}
+
+	for _, key := range c.Args[1:] {
+		slot := ring.Slot(key)
+		at, known := pieceOf[slot]
+		if !known {
+			at = len(b.pieces)
+			pieceOf[slot] = at
+			b.pieces = append(b.pieces, piece{Command: Command{Spec: c.Spec, Args: [][]byte{c.Args[0]}}, of: place, slot: int(slot)})
+		}
+		b.pieces[at].Args = append(b.pieces[at].Args, key)
 	}
 }
 
-// bySlot groups the pieces, each of which has its one key as the first argument.
-func (b *batch) bySlot() (all []*slotBatch) {
-	known := map[uint16]*slotBatch{}
+func (p *piece) stage() stage {
+	switch {
+	case p.slot != noKeys:
+		return keysStage
+	case p.Spec.ID == command.ScriptLoad:
+		return loadsStage
+	}
+	return keylessStage
+}
+
+// groupBySlot fills waiting, in the order of the stages.
+func (b *batch) groupBySlot() {
+	type group struct {
+		stage stage
+		slot  int
+	}
+	known := map[group]*slotBatch{}
+
 	for i := range b.pieces {
 		p := &b.pieces[i]
-		slot := ring.Slot(p.Args[1])
-		s := known[slot]
+		if p.reply != nil {
+			continue
+		}
+
+		g := group{p.stage(), p.slot}
+		s := known[g]
 		if s == nil {
-			s = &slotBatch{of: b}
-			s.call = respclient.Call{To: s, Deadline: b.r.call.Deadline, Slot: slot, Tracked: b.r.tracked}
-			known[slot] = s
-			all = append(all, s)
+			s = &slotBatch{of: b, stage: g.stage}
+			s.call = respclient.Call{To: s, Slot: uint16(max(p.slot, 0)), Tracked: b.r.tracked}
+			known[g] = s
+			b.waiting = append(b.waiting, s)
 		}
 		s.pieces = append(s.pieces, p)
 	}
-	return all
+
+	slices.SortStableFunc(b.waiting, func(x, y *slotBatch) int { return cmp.Compare(x.stage, y.stage) })
 }
 
-// encode completes the call. One command is atomic without MULTI.
-func (s *slotBatch) encode() *respclient.Call {
+// supplyScripts serves a transaction that sends a script in one slot and calls it by its digest in
+// another, as ioredis does. The slots run at once, so the first such call of each carries the source too.
+func (b *batch) supplyScripts() (refusal string) {
+	senders := map[digest]*piece{}
+	for i := range b.pieces {
+		p := &b.pieces[i]
+		if p.reply != nil || !p.sendsScript() {
+			continue
+		}
+		if d := digestOf(p.Args[1]); senders[d] == nil {
+			senders[d] = p
+		}
+	}
+	if len(senders) == 0 {
+		return ""
+	}
+
+	added := 0
+	for _, s := range b.waiting {
+		supplied := map[digest]bool{}
+		for _, p := range s.pieces {
+			d, calls := p.callsScript()
+			sender := senders[d]
+			if !calls || sender == nil || sender.of > p.of || sender.slot == p.slot || supplied[d] {
+				continue
+			}
+
+			supplied[d] = true
+			p.Command = p.withSource(sender.Args[1])
+			added += len(sender.Args[1])
+		}
+	}
+
+	if limit := b.r.c.p.o.Server.OutputLimit; added > limit {
+		return fmt.Sprintf(replycode.TooLarge+" the transaction's scripts would take %d bytes in all its slots, output-limit is %d; "+
+			"send them before it, by SCRIPT LOAD", added, limit)
+	}
+	return ""
+}
+
+// encode completes the call. One plain write is atomic without MULTI. Any other command might block,
+// or be told to wait for a load.
+func (s *slotBatch) encode() {
 	c := s.pieces[0].Command
-	if len(s.pieces) > 1 {
+	if len(s.pieces) > 1 || !isUnconditional(c) {
 		c = Command{Spec: command.ByID(command.Exec), Queued: make([]Command, len(s.pieces))}
 		for i, p := range s.pieces {
 			c.Queued[i] = p.Command
 		}
 	}
+
 	s.call.Bytes, s.call.Skip = c.encode(make([]byte, 0, c.encodedSize()))
 	for _, p := range s.pieces {
 		p.Args = nil // the call has a copy
 	}
-	return &s.call
+}
+
+// beginStage submits the slots of the next stage, or answers EXEC if there is none.
+func (b *batch) beginStage(deadline time.Duration) {
+	r := b.r
+	if len(b.waiting) == 0 {
+		r.reply.Buf = b.merge(r.writer())
+		r.c.loop.merging -= b.size
+		r.complete()
+		return
+	}
+
+	b.left = 1
+	for b.left < len(b.waiting) && b.waiting[b.left].stage == b.waiting[0].stage {
+		b.left++
+	}
+	due := b.waiting[:b.left]
+	b.waiting = b.waiting[b.left:]
+
+	pipe := r.c.pipe
+	for _, s := range due {
+		s.call.Deadline = deadline
+		pipe.Submit(&s.call)
+	}
 }
 
 // Receive implements respclient.Receiver.
@@ -141,73 +262,85 @@ func (s *slotBatch) Receive(reply []byte, err error) {
 	if r.c.p.near != nil {
 		r.tellNear(&s.call, len(reply))
 	}
-	v := b.keep(reply, err)
-	for i, p := range s.pieces {
-		p.reply = v
-		if len(s.pieces) > 1 && !isError(v) {
-			p.reply = elem(v, i)
-		}
-	}
+
+	s.distribute(b.keep(reply, err))
+	r.call.Written = s.call.Written
 	b.left--
 	if b.left == 0 {
-		r.reply.Buf, r.call.Written = b.merge(r.writer()), s.call.Written
-		r.c.loop.merging -= b.size
-		r.complete()
+		b.beginStage(r.c.loop.Now() + r.c.p.o.Timeout)
 	}
 }
 
 // keep returns a copy of a slot's reply, or the error that takes its place.
-func (b *batch) keep(reply []byte, err error) resp.Value {
+func (b *batch) keep(reply []byte, err error) []byte {
 	c := b.r.c
+	failure := c.refuseToMerge(b.size, len(reply))
 	if err != nil {
-		return errorValue(unavailable(err))
+		failure = unavailable(err)
 	}
-	if failure := c.refuseToMerge(b.size, len(reply)); failure != "" {
-		return errorValue(failure)
+	if failure != "" {
+		var w resp.Writer
+		w.Error(failure)
+		return w.Buf
 	}
+
 	b.size += len(reply)
 	c.loop.merging += len(reply)
-	return decode(bytes.Clone(reply))
+	return bytes.Clone(reply)
 }
 
-// merge answers EXEC. A command of which any piece failed gets that error.
+// distribute gives each piece its element of the reply to EXEC. Any other reply stands for all of them.
+func (s *slotBatch) distribute(reply []byte) {
+	_, elements, _ := bytes.Cut(reply, []byte("\n"))
+	limits := resp.ReplyLimits{MaxElems: len(reply)}
+	var parser resp.ReplyParser
+
+	for _, p := range s.pieces {
+		p.reply = reply
+		if s.call.Skip == 0 || reply[0] != '*' {
+			continue
+		}
+		if _, n, _ := parser.Next(elements, &limits); n > 0 {
+			p.reply = elements[:n]
+			elements = elements[n:]
+		}
+	}
+}
+
+// merge answers EXEC.
 func (b *batch) merge(w resp.Writer) []byte {
 	w.Array(b.commands)
-	var all resp.Value
-	for i, p := range b.pieces {
-		switch {
-		case i == 0 || p.of != b.pieces[i-1].of:
-			all = p.reply
-		case isError(all):
-		case isError(p.reply):
-			all = p.reply
-		default:
-			all.Int += p.reply.Int
-			all.Elems = append(all.Elems, p.reply.Elems...)
+
+	for rest := b.pieces; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].of == rest[0].of {
+			n++
 		}
-		if i+1 == len(b.pieces) || b.pieces[i+1].of != p.of {
-			w.Value(all)
+
+		if n == 1 && !b.r.convert { // decoding would lose which kind of null it is
+			w.Raw(rest[0].reply)
+		} else {
+			w.Value(joinPieces(rest[:n]))
 		}
+		rest = rest[n:]
 	}
 	return w.Buf
 }
 
-// spreadError turns an error in place of EXEC's reply into one for each command; see expectsReplies.
-func (r *request) spreadError() {
-	const longTexts = 64 << 10 // beyond that, the reply would be far larger than the request
-	failure := decode(r.reply.Buf).Text()
-	w := r.writer()
-	w.Array(int(r.queued))
-	for range r.queued {
-		w.Error(failure)
-		if len(w.Buf) > longTexts {
-			failure = resp.ReplyError(failure).Code()
+// joinPieces returns the reply to a command. If any of its pieces has failed, that is the error.
+func joinPieces(pieces []piece) resp.Value {
+	all := decode(pieces[0].reply)
+
+	for _, p := range pieces[1:] {
+		switch v := decode(p.reply); {
+		case isError(all):
+			return all
+		case isError(v):
+			return v
+		case p.Spec.ID != command.MSetEx:
+			all.Int += v.Int
+			all.Elems = append(all.Elems, v.Elems...)
 		}
 	}
-	r.reply.Buf = w.Buf
+	return all
 }
-
-// expectsReplies reports whether a client may take any reply to EXEC for an array. phpredis before
-// version 6 does, and after an error waits for the elements until its timeout, a minute by default.
-// It cannot be told from other clients that give no library name.
-func (c *client) expectsReplies(proto int) bool { return proto == 2 && c.s.Library() == "" }

@@ -36,6 +36,7 @@ type client struct {
 	leaving  bool
 	patience *protection.Patience // nil until one of its reads was told to wait
 	habits   habits
+	sending  map[digest]struct{}     // scripts whose sources may be in flight; see awaitsScript
 	unblock  context.CancelCauseFunc // ends the blocking command
 
 	// Owned by that goroutine while it runs, otherwise guarded by the loop.
@@ -140,7 +141,14 @@ func (c *client) execute(u *upstream, j *job) {
 	if c.awaitInFlight() {
 		r.call.Deadline = time.Since(c.p.started) + c.p.o.Timeout
 	}
-	if err == nil && c.tryStart(u, j) {
+	refusal := ""
+	if err == nil {
+		refusal = c.prepare(u, sh, j)
+	}
+	if err == nil && refusal == "" && c.tryStart(u, j) {
+		if j.hasStages() {
+			c.awaitInFlight()
+		}
 		return
 	}
 	ctx, cancel := context.WithDeadline(c.p.ctx, c.p.started.Add(r.call.Deadline))
@@ -150,6 +158,8 @@ func (c *client) execute(u *upstream, j *job) {
 	switch {
 	case err != nil:
 		r.fail(unavailable(err))
+	case refusal != "":
+		r.fail(refusal)
 	case j.kind == local:
 		c.p.answerLocally(ctx, u, j)
 	case j.kind == everywhere && sh.cluster:
@@ -158,6 +168,9 @@ func (c *client) execute(u *upstream, j *job) {
 		r.answer(u.scan(ctx, j))
 	case r.renamesAcrossSlots(sh, &j.Command):
 		r.answer(c.rename(ctx, u, j))
+	case j.sweeps(sh):
+		r.disown(&j.Command)
+		r.answer(c.sweep(u, j))
 	case j.kind == purging:
 		c.deleteByPrefix(u, j)
 	case j.kind == roaming:

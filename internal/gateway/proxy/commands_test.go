@@ -88,6 +88,8 @@ var behaviours = map[string]func(*testing.T, *Proxy, *conn){
 	},
 	"BatchWriteIsSplitBySlot":      batchWriteIsSplitBySlot,
 	"OtherTransactionsAreNotSplit": otherTransactionsAreNotSplit,
+	"AnyTransactionIsSplitIfAsked": anyTransactionIsSplitIfAsked,
+	"ScriptSentOnceRunsEverywhere": scriptSentOnceRunsEverywhere,
 	"TrackingReportsEachReadOnce":  trackingReportsEachReadOnce,
 	"TrackingOptInAndNoLoop":       trackingOptInAndNoLoop,
 	"TrackingBroadcasts":           trackingBroadcasts,

@@ -138,6 +138,16 @@ type watch struct {
 	lost bool // not all keys are watched any more, so EXEC must fail
 }
 
+// check finds out whether the node has closed the connection while the client was thinking. If EXEC met
+// that, nobody would know whether it ran.
+func (w *watch) check(ctx context.Context) {
+	if !w.lost && time.Since(w.since) > dedicatedTrusted {
+		_, err := w.do(ctx, resp.AppendCommandStrings(nil, "PING"), 0)
+		w.lost = err != nil
+		w.since = time.Now()
+	}
+}
+
 // runDedicated executes a command on a connection of its own.
 func (c *client) runDedicated(ctx context.Context, u *upstream, j *job) {
 	sh, id, slot := u.shape.Load(), j.Spec.ID, noKeys
@@ -163,6 +173,7 @@ func (c *client) runDedicated(ctx context.Context, u *upstream, j *job) {
 		case err != nil:
 			j.r.fail(unavailable(err))
 		case id == command.Watch && j.r.reply.Buf[0] == '+':
+			p.since = time.Now()
 			c.watch = &watch{dedicatedConn: p, slot: slot}
 		default:
 			p.broken = p.broken || sh.fragile && j.r.reply.Buf[0] == '-'
@@ -263,6 +274,7 @@ func (c *client) block(u *upstream, slot uint16) (context.Context, context.Cance
 // slot is gone, EXEC answers as if a key had changed, so that the client starts again.
 func (c *client) runWatched(ctx context.Context, u *upstream, j *job) {
 	w, exec := c.watch, j.Spec.ID == command.Exec
+	w.check(ctx)
 	w.follow(ctx, j.r.account)
 	w.lost = w.lost || w.key != connKey{u, j.r.account, w.Addr, j.r.proto}
 	if !w.lost {

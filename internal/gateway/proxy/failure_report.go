@@ -28,3 +28,28 @@ func (p *Proxy) reportFailures() {
 		}
 	})
 }
+
+// reportRejections tells the log and a node of refused connections, at once and then at intervals. The
+// clients that are connected notice nothing. It ends with the proxy.
+func (p *Proxy) reportRejections() {
+	var logged, told uint64
+	var reported time.Time
+
+	await.Every(p.ctx, tidyEvery, func() {
+		st := p.srv.Stats()
+		if st.Rejected == told || time.Since(reported) < failuresEvery {
+			return
+		}
+		reported = time.Now()
+
+		if st.Rejected != logged {
+			p.log.Warn("connections were refused; if clients leak them, set idle-timeout or send CONFIG SET timeout, otherwise raise the limit",
+				"refused", st.Rejected-logged, "clients", st.Connected, "max-clients", p.o.Server.MaxClients,
+				"max-clients-per-address", p.o.Server.MaxClientsPerAddress)
+			logged = st.Rejected
+		}
+		if reply := p.tellANode("FAILED", strconv.FormatUint(st.Rejected-told, 10), p.Addr(), "CONNECTIONS"); !isUnavailable(reply) {
+			told = st.Rejected
+		}
+	})
+}

@@ -180,8 +180,8 @@ func TestNodeAddedDrainedAndKilledUnderLoad(t *testing.T) {
 		leaving.Server.Drain(t.Context())
 		leaving.Close()
 	})
-	eventually(t, "another broadcast node", func() bool { return p.sides[New].subs.broadcastNode.Load() != leaving.Addr })
-	victim := take(p.sides[New].subs.broadcastNode.Load().(string))
+	eventually(t, "another node to publish at", func() bool { return p.sides[New].owner(0) != leaving.Addr })
+	victim := take(p.sides[New].owner(0))
 	for i := range counts {
 		lost[i] = victim.Node.Serving(ring.SlotString(fmt.Sprint("k", i)))
 	}

@@ -50,6 +50,8 @@ func (h handler) Admit(s server.Client, cmd *command.Command, args [][]byte, w *
 	sh := first.shape.Load()
 	switch k, id := h.kindOf(cmd, args), cmd.ID; {
 	case k == forwarded, k == splittable, k == blocking, id == command.Ping, id == command.Echo, id == command.Time, id == command.Unwatch,
+		k == roaming && !h.clientOf(s).sentWatch, // a watching connection would let it list the keys of one node
+		(id == command.ScriptLoad || id == command.ScriptExists) && direct && first.sharesScripts.Load(),
 		id == command.Select && string(args[1]) == s.DB().String(),
 		(k == everywhere || k == scanning) && direct && sh != nil && !sh.cluster:
 		return !h.escapesRules(s, cmd, w) && !h.missesDatabase(s, cmd, k, w)
@@ -79,7 +81,7 @@ func (h handler) Transact(s server.Client, t server.Transaction, w *resp.Writer,
 		return true
 	}
 	c := h.clientOf(s)
-	exec.isBatch = !c.sentWatch && !h.wholeTransactions.Load() && (isBatchWrite(exec.Queued) || s.Tracks() && isCachedMGet(exec.Queued))
+	c.allowSplit(&exec)
 	c.sentWatch = false
 	c.accept(exec, forwarded, w.Proto)
 	return true

@@ -44,7 +44,7 @@ func (p *Proxy) answerLocally(ctx context.Context, u *upstream, j *job) {
 	case command.RingStep:
 		p.answerStep(j.Args[2:], &w)
 	case command.ConfigGet:
-		p.configGet(nodes, j.Args[2:], &w)
+		p.configGet(nodes, u.keyspaceEvents(ctx, j), j.Args[2:], &w)
 	case command.ConfigSet:
 		p.configSet(j.Args[2:], &w)
 	}
@@ -62,14 +62,14 @@ func (p *Proxy) newParams() map[string]param {
 	return map[string]param{
 		"upstream":      fixed(strings.Join(p.o.Upstream.Addrs, ",")),
 		"upstream-auth": fixed(map[bool]string{false: "proxy", true: "client"}[p.o.ClientAuth]),
-		"timeout":       fixed(0), // Redis's: idle clients are never closed
+		"timeout":       {p.idleSeconds, p.setIdleTimeout}, // Redis's, which is idle-timeout here
 		"in-flight":     fixed(p.o.Server.InFlight),
 		"near-cache":    fixed(p.o.NearBytes),
 		"links":         fixed(p.o.MaxDedicated),
 		"buffer-limit":  fixed(p.o.Server.BufferLimit),
 		"on-failure":    {func(census) any { return map[bool]string{false: "error", true: "miss"}[p.miss.Load()] }, p.setOnFailure},
 
-		"split-transactions": {func(census) any { return map[bool]string{false: "on", true: "off"}[p.wholeTransactions.Load()] }, p.setSplitting},
+		"split-transactions": {func(census) any { return p.splitting() }, p.setSplitting},
 
 		"maxclients":       {get: func(census) any { return p.o.Server.MaxClients }},
 		"maxmemory":        {get: func(c census) any { return c.sum("maxmemory") }},
@@ -90,23 +90,57 @@ func (p *Proxy) setOnFailure(value string) error {
 	return nil
 }
 
-func (p *Proxy) setSplitting(value string) error {
-	split, known := map[string]bool{"on": true, "yes": true, "off": false, "no": false}[strings.ToLower(value)]
-	if !known {
-		return errors.New("argument must be on or off")
+// setIdleTimeout takes seconds, as Redis does.
+func (p *Proxy) setIdleTimeout(value string) error {
+	seconds, err := strconv.ParseInt(value, 10, 32)
+	if err != nil || seconds < 0 {
+		return errors.New("argument must be between 0 and 2147483647 inclusive, in seconds")
 	}
-	p.wholeTransactions.Store(!split)
+
+	p.srv.SetIdleTimeout(time.Duration(seconds) * time.Second)
 	return nil
 }
 
-func (p *Proxy) configGet(nodes census, patterns [][]byte, w *resp.Writer) {
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.params)), func(name string) bool {
-		return !slices.ContainsFunc(patterns, func(pattern []byte) bool { return glob.Match(strings.ToLower(string(pattern)), name) })
-	})
+// idleSeconds rounds up, since 0 would say that idle clients stay.
+func (p *Proxy) idleSeconds(census) any {
+	return int64((p.srv.IdleTimeout() + time.Second - 1) / time.Second)
+}
+
+func matchesAny(patterns [][]byte, name string) bool {
+	return slices.ContainsFunc(patterns, func(pattern []byte) bool { return glob.Match(strings.ToLower(string(pattern)), name) })
+}
+
+// keyspaceEvents returns the nodes' setting as a row of CONFIG, if it is asked for and all that tell agree.
+// Spring Session reads it, and insists on changing it unless it has the letters that it needs.
+func (u *upstream) keyspaceEvents(ctx context.Context, j *job) map[string]param {
+	const name = "notify-keyspace-events"
+	if sh := u.shape.Load(); sh == nil || sh.fragile || !matchesAny(j.Args[2:], name) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, u.p.o.Timeout/4) // as in census
+	defer cancel()
+
+	var letters []string
+	for _, reply := range u.ask(ctx, j.r.account.root, u.nodes(), []byte("CONFIG"), []byte("GET"), []byte(name)) {
+		if value, told := reply.Find(name); told {
+			letters = append(letters, value.Text())
+		}
+	}
+	if len(slices.Compact(letters)) != 1 {
+		return nil
+	}
+	return map[string]param{name: {get: func(census) any { return letters[0] }}}
+}
+
+func (p *Proxy) configGet(nodes census, more map[string]param, patterns [][]byte, w *resp.Writer) {
+	params := maps.Clone(p.params)
+	maps.Copy(params, more)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(params)), func(name string) bool { return !matchesAny(patterns, name) })
 	w.Map(len(names))
 	for _, name := range names {
 		w.BulkString(name)
-		w.BulkString(fmt.Sprint(p.params[name].get(nodes)))
+		w.BulkString(fmt.Sprint(params[name].get(nodes)))
 	}
 }
 

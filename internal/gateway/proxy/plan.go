@@ -35,7 +35,9 @@ type Command struct {
 	// Alone asks Do for a connection of its own, because the reply may be too long for any.
 	Alone bool
 
-	isBatch bool // the transaction may be split by slot
+	isBatch     bool // the transaction may be split by slot
+	abortsWhole bool // but no slot runs if a node would refuse to queue a command; see rehearse
+	prepared    bool // see client.prepare
 }
 
 // Do executes commands on one side as a pipeline, in order per slot, and waits for the replies.

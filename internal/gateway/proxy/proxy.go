@@ -16,6 +16,7 @@ import (
 	"net"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -49,8 +50,10 @@ type Options struct {
 	FailHungSooner bool
 	// ReplicaReads lets a replica answer reads while their owner is silent.
 	ReplicaReads bool
-	// WholeTransactions refuses every transaction across slots, even a batch of unconditional writes.
-	WholeTransactions bool
+	// Split says which transactions across slots run slot by slot. Default SplitWrites.
+	Split Splitting
+	// CloseAfterGap closes the subscribers that may have missed a message.
+	CloseAfterGap bool
 	// MaxDedicated bounds the connections that clients have to themselves, and likewise the clients
 	// that have connections for CLIENT TRACKING. Default 1,024.
 	MaxDedicated int
@@ -77,8 +80,6 @@ const (
 	tidyEvery = time.Second
 	// idleHeap is how much heap an idle process keeps without returning it.
 	idleHeap = 8 << 20
-	// quietFor is how long a draining proxy must see no command to stop early.
-	quietFor = time.Second
 )
 
 // Proxy is a running proxy. Its methods may be called from any goroutine.
@@ -94,20 +95,20 @@ type Proxy struct {
 	nearRouter *respclient.Router
 	replicas   *replicaReads // nil without Options.ReplicaReads
 
-	requests, splits  sync.Pool
-	catalog           atomic.Pointer[catalog]
-	own               *account
-	accounts          accounts
-	dedicated         connPool
-	params            map[string]param
-	miss, draining    atomic.Bool
-	wholeTransactions atomic.Bool
-	blocked           atomic.Int64 // clients in a blocking command
-	trackers          atomic.Int64 // clients that have connections for CLIENT TRACKING
-	untracked         atomic.Int64 // see request.disown
-	binary            binaryClients
-	protect           protectState
-	unreported        chan server.Unsupported
+	requests, splits sync.Pool
+	catalog          atomic.Pointer[catalog]
+	own              *account
+	accounts         accounts
+	dedicated        connPool
+	params           map[string]param
+	miss, draining   atomic.Bool
+	splitMode        atomic.Value // Splitting
+	blocked          atomic.Int64 // clients in a blocking command
+	trackers         atomic.Int64 // clients that have connections for CLIENT TRACKING
+	untracked        atomic.Int64 // see request.disown
+	binary           binaryClients
+	protect          protectState
+	unreported       chan server.Unsupported
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
@@ -153,7 +154,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.catalog.Store(new(catalog))
 	p.miss.Store(o.MissOnFailure)
-	p.wholeTransactions.Store(o.WholeTransactions)
+	p.splitMode.Store(cmp.Or(o.Split, SplitWrites))
 	if o.ReplicaReads {
 		p.replicas = new(replicaReads)
 	}
@@ -165,10 +166,14 @@ func Start(o Options) (_ *Proxy, err error) {
 		adopt := func(conn net.Conn, ready func()) io.ReadWriteCloser { return p.srv.Adopt(i, conn, ready) }
 		p.loops = append(p.loops, &loopState{Mux: respclient.NewMux(adopt, p.started), index: i, trackers: map[*tracker]struct{}{}})
 	}
+	early := p.listenEarly()
 	if err = p.connect(); err == nil {
 		err = p.listen()
 	}
 	if err != nil {
+		if early != nil {
+			early.Close()
+		}
 		p.Close()
 		return nil, err
 	}
@@ -180,6 +185,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.wg.Go(p.tidy)
 	p.wg.Go(p.reportUnsupported)
 	p.wg.Go(p.reportFailures)
+	p.wg.Go(p.reportRejections)
 	if o.ClientAuth {
 		p.wg.Go(p.recheckUsers)
 	}
@@ -218,6 +224,22 @@ func (p *Proxy) connect() (err error) {
 		err = p.openNear()
 	}
 	return err
+}
+
+// listenEarly opens a free port before the upstream is asked, which takes seconds if a node is silent. Clients
+// then wait instead of being refused. A predecessor's port is left to it until this proxy can serve.
+func (p *Proxy) listenEarly() net.Listener {
+	if p.o.Listener != nil || p.o.listen != nil || slices.Contains(p.o.Upstream.Addrs, p.o.Addr) || !isFree(p.o.Addr) {
+		return nil
+	}
+
+	p.o.Listener, _ = server.ListenShared(p.o.Addr) // listen tries again, and reports the failure
+	return p.o.Listener
+}
+
+func isFree(addr string) bool {
+	ln, err := net.Listen("tcp", addr)
+	return err == nil && ln.Close() == nil
 }
 
 func (p *Proxy) listen() (err error) {
@@ -271,38 +293,6 @@ func (p *Proxy) Ready() error {
 	}
 	return first.health()
 }
-
-// Unready makes Ready fail from now on. Nothing else changes.
-func (p *Proxy) Unready() { p.draining.Store(true) }
-
-// Drain stops listening, and serves the clients until they have left or fallen silent, for at most
-// grace. Then it answers what it has read, and closes.
-func (p *Proxy) Drain(grace time.Duration) {
-	p.Unready()
-	p.srv.StopAccepting()
-	ctx, cancel := context.WithTimeout(p.ctx, grace)
-	defer cancel()
-	var commands uint64
-	for active := time.Now(); time.Since(active) < quietFor && await.Sleep(ctx, quietFor/50); {
-		st := p.srv.Stats()
-		if st.Connected == 0 {
-			break
-		}
-		if st.Commands != commands {
-			commands, active = st.Commands, time.Now()
-		}
-	}
-	last, cancel := context.WithTimeout(p.ctx, p.o.Timeout+quietFor)
-	defer cancel()
-	if err := p.srv.Drain(last); err != nil {
-		p.log.Warn("clients that did not read their replies were cut off")
-	}
-	p.Close()
-}
-
-// EndSessions answers what was read and closes the sessions. Unlike Drain it leaves the listening
-// sockets fit for a successor that has duplicates of them.
-func (p *Proxy) EndSessions(ctx context.Context) error { return p.srv.Drain(ctx) }
 
 // Close cuts all clients off and waits for every goroutine. It may be called again.
 func (p *Proxy) Close() {

@@ -17,7 +17,10 @@ import (
 // This file is the path of an ordinary command, from top to bottom. All of it runs under the lock
 // of the client's loop, normally on its event loop.
 
-const errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+const (
+	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+	errOddMSet   = "ERR wrong number of arguments for 'mset' command"
+)
 
 // request is a command from its arrival to its reply.
 type request struct {
@@ -115,7 +118,7 @@ func (c *client) shares(sh *shape, cmd *command.Command, k kind) bool {
 // could overtake the client's earlier ones.
 func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	sh := u.shape.Load()
-	if !c.shares(sh, cmd.Spec, k) || r.renamesAcrossSlots(sh, cmd) {
+	if !c.shares(sh, cmd.Spec, k) || (mayTakeSteps[cmd.Spec.ID] && c.takesSteps(r, u, sh, cmd)) {
 		return false
 	}
 	pipe := r.account.pipeline(c.loop, u, sh, r.proto)
@@ -154,7 +157,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	switch {
 	// No node would see the missing value once the command is split.
 	case cmd.Spec.ID == command.MSet && len(cmd.Args)%2 == 0:
-		r.fail("ERR wrong number of arguments for 'mset' command")
+		r.fail(errOddMSet)
 		r.complete()
 	case slot == crossSlot && (k == splittable || (!r.inner && isPlainMSetEx(cmd))):
 		r.split(cmd.Args)
@@ -355,7 +358,11 @@ func (c *Command) size() int {
 	const argCost, partCost = 8, 160
 	n := argCost * len(c.Args)
 	if kinds[c.Spec.ID] == splittable || c.Spec.ID == command.MSetEx {
-		n += partCost * (len(c.Args) - 2)
+		parts := len(c.Args) - 2
+		if parts > sweepKeys && countsKeys(c.Spec.ID) { // one batch at a time, and a list of the keys
+			parts = sweepKeys + parts/8
+		}
+		n += partCost * parts
 	}
 	for _, a := range c.Args {
 		n += len(a)

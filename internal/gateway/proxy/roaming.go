@@ -21,12 +21,9 @@ func namesNoKeys(cmd *command.Command, args [][]byte) bool {
 
 // roam runs a script without keys on one node or, if it lists keys, on all.
 func (c *client) roam(ctx context.Context, u *upstream, j *job) {
-	first := &request{c: c, cmd: j.Spec, account: j.r.account, proto: j.r.proto, inner: true}
-	first.call.To, first.call.Deadline = first, j.r.call.Deadline
-	c.execute(u, &job{j.Command, forwarded, first})
-	c.awaitInFlight()
-	if !bytes.HasPrefix(first.reply.Buf, []byte("-"+replycode.Wide+" ")) {
-		j.r.reply.Buf = append(j.r.reply.Buf[:0], first.reply.Buf...)
+	first := c.runStep(u, j.Command, j.r, j.r.call.Deadline)
+	if !bytes.HasPrefix(first, []byte("-"+replycode.Wide+" ")) {
+		j.r.reply.Buf = append(j.r.reply.Buf[:0], first...)
 		return
 	}
 	if err := u.refresh(ctx, 0); err != nil { // a node that is left out would keep old values

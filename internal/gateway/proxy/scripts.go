@@ -5,65 +5,182 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// To its clients the proxy is one server that never restarts, so they load a script once. But a node
-// that joins or restarts has none. The proxy gives it those that the other nodes still have.
+// Nodes give each other their scripts: see package scriptshare. Those of earlier releases and of Redis do
+// not, so for them the proxy does what it can. It loads a script that it has seen into the nodes that lack
+// it, as long as another node still has it.
 
-// A node keeps no more than this either.
 const (
+	// A node keeps no more loaded scripts than this either.
 	maxLoadedScripts = 1024
 	maxLoadedBytes   = 8 << 20
+	// evalShare is the part of those limits, as a divisor, that scripts of EVAL may take.
+	evalShare = 8
 )
 
-// loadedScripts are those that clients have loaded into one cluster.
-type loadedScripts struct {
-	mu      sync.Mutex
-	sources map[string][]byte // by digest
-	bytes   int
+// keptScripts are those that clients have sent to one cluster.
+type keptScripts struct {
+	mu     sync.Mutex
+	loaded sources // by SCRIPT LOAD
+	// Spreading a script loads it, so a flood of generated ones would push the loaded ones out. Those of EVAL
+	// are therefore spread only once they are called by their digests, and only while there is room.
+	sent, called sources
+}
+
+// sources are scripts, and the order in which they came.
+type sources struct {
+	byDigest map[digest][]byte
+	order    []digest
+	bytes    int
+}
+
+func (s *sources) has(d digest) bool { return s.byDigest[d] != nil }
+
+func (s *sources) hasRoom(source []byte, share int) bool {
+	return len(s.order) < maxLoadedScripts/share && s.bytes+len(source) <= maxLoadedBytes/share
+}
+
+func (s *sources) add(d digest, source []byte) {
+	if s.byDigest == nil {
+		s.byDigest = map[digest][]byte{}
+	}
+
+	s.byDigest[d] = append([]byte{}, source...)
+	s.order = append(s.order, d)
+	s.bytes += len(source)
+}
+
+func (s *sources) remove(d digest) {
+	s.bytes -= len(s.byDigest[d])
+	s.order = slices.DeleteFunc(s.order, func(other digest) bool { return other == d })
+	delete(s.byDigest, d)
 }
 
 // note follows a command that all nodes have executed.
-func (l *loadedScripts) note(cmd *Command, reply resp.Value) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (k *keptScripts) note(cmd *Command) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 
 	switch cmd.Spec.ID {
 	case command.ScriptFlush:
-		l.sources = nil
-		l.bytes = 0
+		k.loaded = sources{}
+		k.sent = sources{}
+		k.called = sources{}
 	case command.ScriptLoad:
 		source := cmd.Args[2]
-		if l.sources[reply.Text()] != nil || len(l.sources) == maxLoadedScripts || l.bytes+len(source) > maxLoadedBytes {
-			return
+		d := digestOf(source)
+		k.sent.remove(d)
+		k.called.remove(d)
+		if !k.loaded.has(d) && k.loaded.hasRoom(source, 1) {
+			k.loaded.add(d, source)
 		}
-		if l.sources == nil {
-			l.sources = map[string][]byte{}
-		}
-		l.sources[reply.Text()] = bytes.Clone(source)
-		l.bytes += len(source)
 	}
 }
 
-func (l *loadedScripts) all() map[string][]byte {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// noteSent remembers the source of an EVAL, in place of the oldest ones.
+func (k *keptScripts) noteSent(d digest, source []byte) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 
-	return maps.Clone(l.sources)
+	if k.loaded.has(d) || k.called.has(d) || k.sent.has(d) || len(source) > maxLoadedBytes/evalShare {
+		return
+	}
+	for !k.sent.hasRoom(source, evalShare) {
+		k.sent.remove(k.sent.order[0])
+	}
+	k.sent.add(d, source)
 }
 
-func (l *loadedScripts) forget(digest string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// promote returns the source of a script that is to be spread now, or nil. It stays among the sent ones
+// meanwhile, so that other clients wait too.
+func (k *keptScripts) promote(d digest) []byte {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 
-	l.bytes -= len(l.sources[digest])
-	delete(l.sources, digest)
+	source := k.sent.byDigest[d]
+	if source == nil || k.called.has(d) {
+		return source
+	}
+
+	together := len(k.loaded.order)+len(k.called.order) < maxLoadedScripts && k.loaded.bytes+k.called.bytes+len(source) <= maxLoadedBytes
+	if !together || !k.called.hasRoom(source, evalShare) {
+		k.sent.remove(d)
+		return nil
+	}
+	k.called.add(d, source)
+	return source
+}
+
+// everywhere returns the scripts that all nodes should have.
+func (k *keptScripts) everywhere() map[digest][]byte {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	all := map[digest][]byte{}
+	maps.Copy(all, k.loaded.byDigest)
+	maps.Copy(all, k.called.byDigest)
+	return all
+}
+
+func (k *keptScripts) remove(d digest, from ...*sources) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	for _, s := range from {
+		s.remove(d)
+	}
+}
+
+// sharesScripts reads the fields of a node's INFO.
+func sharesScripts(info map[string]string) bool {
+	level, _ := strconv.ParseUint(info["ringcache_feature_level"], 10, 16)
+	return feature.Level(level).Has(feature.SharedScripts)
+}
+
+// noteScript writes only once, since all loops read the flag.
+func (u *upstream) noteScript() {
+	if !u.seesScripts.Load() {
+		u.seesScripts.Store(true)
+	}
+}
+
+// mustSpread reports whether only the node that ran a script's EVAL may have it.
+func (u *upstream) mustSpread(d digest) bool {
+	if u.sharesScripts.Load() {
+		return false
+	}
+
+	u.scripts.mu.Lock()
+	defer u.scripts.mu.Unlock()
+
+	return u.scripts.sent.has(d)
+}
+
+// spreadCalled gives all nodes such scripts before a command or transaction calls them, and reports
+// whether there were any.
+func (u *upstream) spreadCalled(cmd *Command) (spread bool) {
+	for i := range cmd.Queued {
+		spread = u.spreadCalled(&cmd.Queued[i]) || spread
+	}
+
+	d, calls := cmd.callsScript()
+	if !calls || !u.mustSpread(d) {
+		return spread
+	}
+	if source := u.scripts.promote(d); source != nil {
+		u.spreadScripts(u.nodes(), map[digest][]byte{d: source})
+		u.scripts.remove(d, &u.scripts.sent)
+	}
+	return true
 }
 
 // keepScripts looks at the nodes when they change, and now and then, since a restart need not show in the table.
@@ -72,43 +189,55 @@ func (u *upstream) keepScripts() {
 	var looked time.Time
 
 	await.Every(u.p.ctx, checkEvery, func() {
-		if sh := u.shape.Load(); sh == nil || !sh.native || u.scripts.none() {
+		sh := u.shape.Load()
+		if sh == nil || !sh.cluster || (u.sharesScripts.Load() && !u.seesScripts.Load()) {
 			return
 		}
 
-		if nodes := u.nodes(); !slices.Equal(nodes, known) || time.Since(looked) >= refreshEvery {
-			known = nodes
-			looked = time.Now()
-			u.spreadScripts(nodes)
+		nodes := u.nodes()
+		if slices.Equal(nodes, known) && time.Since(looked) < refreshEvery {
+			return
+		}
+		known = nodes
+		looked = time.Now()
+
+		if sh.native {
+			u.learnSharing(nodes)
+		}
+		if scripts := u.scripts.everywhere(); len(scripts) > 0 && !u.sharesScripts.Load() {
+			u.spreadScripts(nodes, scripts)
 		}
 	})
 }
 
-func (l *loadedScripts) none() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// learnSharing follows an upgrade of the cluster, or its way back. Any node knows the level of all.
+func (u *upstream) learnSharing(nodes []string) {
+	for one := range slices.Chunk(nodes, 1) {
+		if reply := u.askAsProxy(one, []byte("INFO"), []byte("cluster"))[0]; !isUnavailable(reply) {
+			u.sharesScripts.Store(sharesScripts(infoFields(reply.Str)))
+			return
+		}
+	}
+}
 
-	return len(l.sources) == 0
+func (u *upstream) askAsProxy(nodes []string, args ...[]byte) []resp.Value {
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	defer cancel()
+
+	return u.ask(ctx, u.p.own, nodes, args...)
 }
 
 // spreadScripts loads each script into the nodes that lack it. What fails is left for the next time.
-func (u *upstream) spreadScripts(nodes []string) {
-	ask := func(nodes []string, args ...[]byte) []resp.Value {
-		ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
-		defer cancel()
-
-		return u.ask(ctx, u.p.own, nodes, args...)
-	}
-
-	sources := u.scripts.all()
+func (u *upstream) spreadScripts(nodes []string, scripts map[digest][]byte) {
+	digests := slices.Collect(maps.Keys(scripts))
 	question := [][]byte{[]byte("SCRIPT"), []byte("EXISTS")}
-	for digest := range sources {
-		question = append(question, []byte(digest))
+	for _, d := range digests {
+		question = append(question, []byte(d.String()))
 	}
-	answers := ask(nodes, question...)
+	answers := u.askAsProxy(nodes, question...)
 	forbidden := slices.ContainsFunc(answers, func(v resp.Value) bool { return bytes.HasPrefix(v.Str, []byte("NOPERM")) })
 
-	for i, digest := range question[2:] {
+	for i, d := range digests {
 		var lacking []string
 		present := false
 		for node, answer := range answers {
@@ -123,10 +252,10 @@ func (u *upstream) spreadScripts(nodes []string) {
 
 		// If all lack it, it was evicted, or flushed past this proxy.
 		if forbidden || len(lacking) == len(nodes) {
-			u.scripts.forget(string(digest))
+			u.scripts.remove(d, &u.scripts.loaded, &u.scripts.called)
 		}
 		if present && len(lacking) > 0 {
-			loads := ask(lacking, []byte("SCRIPT"), []byte("LOAD"), sources[string(digest)])
+			loads := u.askAsProxy(lacking, []byte("SCRIPT"), []byte("LOAD"), scripts[d])
 			if slices.ContainsFunc(loads, isError) {
 				return
 			}

@@ -133,6 +133,8 @@ func (p *Proxy) figures() []figure {
 		{"hung_nodes", p.sides[New].breakers.countOpen(), "Upstream nodes that get no commands, because they answer nothing."},
 		{"replica_reads_total", p.replicas.count(), "Reads that a replica answered, because their owner was silent."},
 		{"clients", st.Connected, "Connected clients."},
+		{"rejected_connections_total", int64(st.Rejected), "Connections that were refused, as beyond max-clients."},
+		{"message_gaps_total", p.messageGaps(), "Times that subscribers may have missed messages."},
 		{"in_flight", int64(inFlight), "Commands that wait for their replies."},
 		{"paused_clients", int64(paused), "Clients that are not read until replies have arrived or been read."},
 		{"pinned_links", int64(len(p.dedicated.taken)), "Upstream connections that one client has to itself."},

@@ -2,9 +2,7 @@ package proxy
 
 import (
 	"bytes"
-	"context"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -26,45 +23,52 @@ type topic struct {
 	name string
 }
 
-// messageKinds maps the first word of a message to the kind of its topic.
-var messageKinds = map[string]command.ID{"message": command.Subscribe, "pmessage": command.PSubscribe, "smessage": command.SSubscribe}
-
-// subscriber holds one upstream subscription for each topic that some client wants. Ordinary
-// messages reach all nodes, so their topics stay on one, the broadcast node, for as long as it answers.
+// subscriber holds the upstream subscriptions for the topics that some client wants. coverage.go says
+// where, and gaps.go what happens if messages may have been missed.
 //
 // A connection for each subscribing client would be simpler, but the nodes would then send every
 // message once for each, and a proxy exists to spare them connections.
 type subscriber struct {
-	u             *upstream
-	wake          await.Signal
-	broadcastNode atomic.Value // string
-	moved         atomic.Bool  // a node has given up a shard channel
+	u        *upstream
+	wake     await.Signal
+	progress await.Broadcast          // a feed has changed
+	carriers atomic.Pointer[[]string] // the addresses at which ordinary channels are subscribed to
+	gaps     atomic.Int64
 
-	mu      sync.Mutex
-	changes map[topic]bool
-	applied chan struct{} // closed once changes are
+	// The server calls in under a lock of its own, which a round takes too. So this part has another.
+	inbox struct {
+		sync.Mutex
+		changes map[topic]bool
+		done    chan struct{} // closed once they stand; nil while nobody waits
+	}
 
-	// Owned by run.
-	wanted     map[topic]struct{}
-	feeds      map[string]*feed  // nil for an address that has failed in this round
-	table      *respclient.Table // of the last round
-	incomplete bool
+	mu         sync.Mutex // never held over I/O
+	rounds     uint64
+	nodes      []string       // see owners
+	wanted     map[topic]bool // true once clients have been told that it stands
+	feeds      map[string]*feed
+	pending    []confirmation // the oldest first
+	coverage   coverage
+	gap        gap
+	table      *respclient.Table // when all topics were last placed, as is placedAt
+	placedAt   time.Time
+	incomplete bool // one of them is missing somewhere
 }
 
-// feed is a connection in subscribe mode.
-type feed struct {
-	*respclient.Exclusive
-	topics map[topic]bool
-	out    []byte
-	pinged time.Time
-	pong   await.Signal
-	ctx    context.Context // ends when it breaks
+// confirmation waits until the nodes have executed what a round has sent them.
+type confirmation struct {
+	round  uint64
+	began  time.Time
+	topics []topic         // the new ones
+	vital  map[string]bool // the nodes at which their messages are most likely to appear
+	done   chan struct{}   // may be nil
 }
 
 func newSubscriber(u *upstream) *subscriber {
-	s := &subscriber{u: u, wake: await.NewSignal(), changes: map[topic]bool{}, applied: make(chan struct{}),
-		wanted: map[topic]struct{}{}, feeds: map[string]*feed{}}
-	s.broadcastNode.Store("")
+	s := &subscriber{u: u, wake: await.NewSignal(), wanted: map[topic]bool{}, feeds: map[string]*feed{}, coverage: newCoverage()}
+	s.gap.since = map[topic]uint64{}
+	s.inbox.changes = map[topic]bool{}
+	s.carriers.Store(new([]string))
 	return s
 }
 
@@ -73,9 +77,9 @@ func (h handler) Interest(kind command.ID, name string, wanted bool) {
 		h.o.Plan.Observe(Command{Spec: command.ByID(kind), Args: [][]byte{nil, []byte(name)}}, false)
 	}
 	for _, u := range h.sides {
-		u.subs.mu.Lock()
-		u.subs.changes[topic{kind, name}] = wanted
-		u.subs.mu.Unlock()
+		u.subs.inbox.Lock()
+		u.subs.inbox.changes[topic{kind, name}] = wanted
+		u.subs.inbox.Unlock()
 		u.subs.wake.Notify()
 	}
 }
@@ -84,11 +88,16 @@ func (h handler) Interest(kind command.ID, name string, wanted bool) {
 // expects every message that is published afterwards.
 func (h handler) Subscribed() {
 	for _, u := range h.sides {
-		u.subs.mu.Lock()
-		applied := u.subs.applied
-		u.subs.mu.Unlock()
+		inbox := &u.subs.inbox
+		inbox.Lock()
+		if inbox.done == nil {
+			inbox.done = make(chan struct{})
+		}
+		done := inbox.done
+		inbox.Unlock()
+
 		u.subs.wake.Notify()
-		await.Within(h.ctx, h.o.Timeout, applied)
+		await.Within(h.ctx, h.o.Timeout, done)
 	}
 }
 
@@ -117,7 +126,7 @@ func (h handler) MaySubscribe(s *server.Session, args [][]byte) (refusal string)
 // subscribers as one, or not at all.
 func (s *subscriber) uncounted(channel []byte, shard bool) int {
 	subscriptions, names := s.u.p.srv.Subscribers(channel, shard)
-	if shard || s.broadcastNode.Load().(string) == s.u.owner(0) {
+	if shard || slices.Contains(*s.carriers.Load(), s.u.owner(0)) {
 		return subscriptions - names
 	}
 	return subscriptions
@@ -125,164 +134,198 @@ func (s *subscriber) uncounted(channel []byte, shard bool) int {
 
 func (s *subscriber) run() {
 	for ctx, pause := s.u.p.ctx, checkEvery; await.Within(ctx, pause, s.wake) && ctx.Err() == nil; {
-		s.mu.Lock()
-		changes, applied := s.changes, s.applied
-		s.changes, s.applied = map[topic]bool{}, make(chan struct{})
-		s.mu.Unlock()
-		s.round(changes)
-		close(applied)
+		s.inbox.Lock()
+		changes := s.inbox.changes
+		done := s.inbox.done
+		s.inbox.changes = map[topic]bool{}
+		s.inbox.done = nil
+		s.inbox.Unlock()
+
 		pause = checkEvery
-		if s.incomplete && await.Sleep(ctx, resubscribeEvery) {
-			pause = 0
+		if busy := s.round(changes, done); busy {
+			pause = resubscribeEvery
 		}
 	}
 }
 
-// round brings the subscriptions in line with what is wanted.
+// round brings the subscriptions in line with what is wanted, and reports whether something is still under way.
 //
 // It works from what is wanted and not from a log of commands, so a broken connection, a moved slot
-// and a new topic need no separate cases.
-func (s *subscriber) round(changes map[topic]bool) {
-	moved := s.moved.Swap(false)
-	if (moved || s.incomplete) && s.u.shape.Load() != nil {
-		_ = s.u.refresh(s.u.p.ctx, 0) // the next round tries again
-	}
-	all := moved || s.incomplete || s.table != s.u.router.Table()
-	s.table, s.incomplete = s.u.router.Table(), false
-	for addr, f := range s.feeds {
-		if f == nil || f.ctx.Err() != nil {
-			delete(s.feeds, addr)
-			all = true
+// and a new topic need no separate cases. It never waits, so a silent node holds up no other.
+func (s *subscriber) round(changes map[topic]bool, done chan struct{}) (busy bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := time.Now()
+	s.rounds++
+	s.nodes = nil
+	next := s.takeChanges(changes)
+	next.began = now
+	next.done = done
+
+	joined, ended := s.reviewFeeds(now)
+	s.coverMembers(now, joined)
+
+	due := s.incomplete && now.Sub(s.placedAt) >= resubscribeEvery
+	moved := s.table != s.u.router.Table() && s.coverage.needsTable()
+	placedAll := len(joined) > 0 || ended || due || moved
+	if placedAll {
+		s.placeAll(now)
+	} else {
+		for t := range changes {
+			s.place(t)
 		}
 	}
+
+	s.release()
+	for _, f := range s.feeds {
+		s.tend(f, now, slices.Contains(joined, f))
+	}
+
+	if len(changes) > 0 || done != nil || s.gap.noted || (placedAll && len(s.gap.since) > 0) {
+		s.pending = append(s.pending, next)
+	}
+	s.reportGap(now)
+	s.confirm(now)
+	return s.incomplete || len(s.pending) > 0 || s.gap.noted
+}
+
+// takeChanges updates wanted, and returns the confirmation of the new topics.
+func (s *subscriber) takeChanges(changes map[topic]bool) confirmation {
+	next := confirmation{round: s.rounds, vital: map[string]bool{}}
+
 	for t, wanted := range changes {
-		if wanted {
-			s.wanted[t] = struct{}{}
-			s.place(t, s.where(t), false)
-		} else {
+		if !wanted {
 			delete(s.wanted, t)
-			s.place(t, nil, false)
+			delete(s.gap.since, t)
+			continue
+		}
+
+		s.wanted[t] = false // whoever had it before has gone
+		delete(s.gap.since, t)
+		next.topics = append(next.topics, t)
+		for _, addr := range s.homes(t) {
+			next.vital[addr] = true
 		}
 	}
-	if all {
-		for t := range s.wanted {
-			s.place(t, s.where(t), moved && t.kind == command.SSubscribe)
+
+	// An unwanted topic is no longer among those that placeAll goes through.
+	for t := range changes {
+		if _, wanted := s.wanted[t]; !wanted {
+			s.withdraw(t, nil)
 		}
 	}
-	var wg sync.WaitGroup
-	for _, f := range s.feeds {
-		if f != nil && (len(f.out) > 0 || time.Since(f.pinged) > checkEvery) {
-			wg.Go(f.sync) // ends within minStall
-		}
-	}
-	wg.Wait()
-	for _, f := range s.feeds {
-		s.incomplete = s.incomplete || f != nil && f.ctx.Err() != nil
-	}
+	return next
 }
 
-// where returns the addresses at which a topic's messages appear.
-func (s *subscriber) where(t topic) []string {
-	switch sh := s.u.shape.Load(); {
-	case sh == nil:
-	case sh.fragile:
-		return nil
-	case t.kind == command.SSubscribe || !sh.cluster:
-		if !sh.cluster {
-			s.broadcastNode.Store(sh.addr)
-		}
-		return []string{s.u.owner(ring.SlotString(t.name))}
-	case strings.HasPrefix(t.name, "__key"): // each node announces the events of its own keys
-		return s.u.nodes()
-	default:
-		if broadcastNode := s.broadcastNode.Load().(string); s.feeds[broadcastNode] != nil {
-			return []string{broadcastNode}
-		}
-		for _, addr := range s.u.nodes() {
-			if s.feed(addr) != nil {
-				s.broadcastNode.Store(addr)
-				return []string{addr}
-			}
-		}
-	}
-	s.incomplete = true
-	return nil
-}
-
-// place subscribes to a topic at exactly these addresses; with again, even where it has before.
-func (s *subscriber) place(t topic, addrs []string, again bool) {
-	verb := command.ByID(t.kind).Name
+// reviewFeeds removes the feeds that have ended, and returns those that have just connected.
+func (s *subscriber) reviewFeeds(now time.Time) (joined []*feed, ended bool) {
 	for addr, f := range s.feeds {
-		if f != nil && f.topics[t] && !slices.Contains(addrs, addr) {
-			delete(f.topics, t)
-			f.out = resp.AppendCommandStrings(f.out, strings.TrimSuffix(verb, "subscribe")+"unsubscribe", t.name)
+		if f.missed {
+			f.missed = false
+			s.noteGapInAll(addr + " was found too late")
+		}
+
+		switch {
+		case f.fault != nil:
+			delete(s.feeds, addr)
+			s.noteEnd(f, now)
+			ended = ended || f.state >= held || !f.retry
+		case f.state == connected:
+			f.state = held
+			f.heardAt = now
+			joined = append(joined, f)
+		case len(f.lost) > 0:
+			s.dropLost(f, now)
 		}
 	}
-	for _, addr := range addrs {
-		if f := s.feed(addr); f == nil {
-			s.incomplete = true
-		} else if again || !f.topics[t] {
-			f.topics[t] = true
-			f.out = resp.AppendCommandStrings(f.out, verb, t.name)
-		}
+	return joined, ended
+}
+
+func (s *subscriber) placeAll(now time.Time) {
+	if s.incomplete {
+		s.refreshSoon()
+	}
+
+	s.table = s.u.router.Table()
+	s.placedAt = now
+	s.incomplete = false
+	for t := range s.wanted {
+		s.place(t)
 	}
 }
 
-// feed returns the connection to an address, or nil if none can be made.
-func (s *subscriber) feed(addr string) *feed {
-	f, tried := s.feeds[addr]
-	if tried {
-		return f
+func (s *subscriber) refreshSoon() {
+	if sh := s.u.shape.Load(); sh != nil && sh.cluster {
+		s.u.router.RefreshSoon()
 	}
-	p := s.u.p
-	if x, err := respclient.DialExclusive(p.ctx, addr, s.u.connOptions(nil, 2)); err == nil {
-		ctx, cancel := context.WithCancel(p.ctx)
-		f = &feed{Exclusive: x, topics: map[topic]bool{}, pong: await.NewSignal(), ctx: ctx}
-		context.AfterFunc(ctx, func() { x.Close() })
-		p.wg.Go(func() { // ends with the connection
-			s.read(f)
-			cancel()
-			s.wake.Notify()
-		})
-	}
-	s.feeds[addr] = f
-	return f
 }
 
-// sync sends what is due and waits until the node has executed it, or closes the connection.
-func (f *feed) sync() {
-	stalled := time.AfterFunc(minStall, func() { f.Close() })
-	defer stalled.Stop()
-	_, _ = f.Write(resp.AppendCommandStrings(f.out, "PING")) // the reader meets any error too
-	f.out, f.pinged = nil, time.Now()
-	await.Receive(f.ctx, f.pong)
+// tend writes what the round has queued for a feed, and finds out whether its node still answers.
+func (s *subscriber) tend(f *feed, now time.Time, isNew bool) {
+	switch {
+	case f.state < held:
+	case f.changed && isNew:
+		f.ping(0)
+	case f.changed:
+		f.ping(s.rounds)
+	case f.silence(now) > minStall:
+		f.stop(errStalled)
+	case len(f.pings) == 0 && now.Sub(f.heardAt) >= checkEvery:
+		f.ping(s.rounds)
+	}
 }
 
-// read passes messages on until the connection breaks.
-func (s *subscriber) read(f *feed) {
-	var parser resp.ReplyParser
-	for srv := s.u.p.srv; ; {
-		msg, err := f.Next()
-		if err != nil {
-			return
-		}
-		v, _, err := parser.Next(msg, nil)
-		switch word, name := elem(v, 0).Str, elem(v, 1).Str; {
-		case err != nil:
-			return
-		case messageKinds[string(word)] != command.None:
-			// An array and a push differ in this byte alone, so the message need not be encoded again.
-			msg[0] = '>'
-			srv.Forward(messageKinds[string(word)], name, msg)
-		case string(word) == "pong" || v.Kind == resp.SimpleString || bytes.Contains(v.Str, []byte("'ping'")):
-			f.pong.Notify()
-		case bytes.HasPrefix(v.Str, []byte("MOVED")) || bytes.HasPrefix(v.Str, []byte("CLUSTERDOWN")) || string(word) == "sunsubscribe":
-			if n, _ := srv.Subscribers(name, true); n > 0 || isError(v) {
-				s.moved.Store(true)
-				s.wake.Notify()
+// confirm ends the confirmations that no feed holds up any more.
+func (s *subscriber) confirm(now time.Time) {
+	for len(s.pending) > 0 {
+		c := s.pending[0]
+		var slow []*feed
+		for _, f := range s.feeds {
+			if f.owes(c.round) {
+				slow = append(slow, f)
 			}
-		case isError(v):
-			s.u.p.log.Warn("the upstream refused a subscription, so its clients get no messages", "addr", f.Addr, "err", v.Err())
 		}
+		if slices.ContainsFunc(slow, func(f *feed) bool { return s.waitsFor(f, c, now) }) {
+			return
+		}
+
+		if len(slow) == 0 {
+			s.endGap(c.round)
+		} else if len(s.gap.since) > 0 {
+			s.gap.noted = true // for another confirmation
+		}
+		for _, t := range c.topics {
+			if _, wanted := s.wanted[t]; wanted {
+				s.wanted[t] = true
+			}
+		}
+		for _, f := range slow {
+			if n := len(f.pings); n > 0 {
+				f.pings[n-1].late = append(f.pings[n-1].late, c.topics...)
+			}
+		}
+
+		if c.done != nil {
+			close(c.done)
+		}
+		s.pending = s.pending[1:]
 	}
+}
+
+// owes reports whether the feed may lack what was wanted in a round.
+func (f *feed) owes(round uint64) bool {
+	if f.state < live {
+		return f.state == held || !f.retry
+	}
+	return slices.ContainsFunc(f.pings, func(p ping) bool { return p.changes && p.round <= round })
+}
+
+// waitsFor gives a node a quarter of the timeout, unless the messages depend on it: any node is asked, and
+// one that is silent should not stall every SUBSCRIBE.
+func (s *subscriber) waitsFor(f *feed, c confirmation, now time.Time) bool {
+	timeout := s.u.p.o.Timeout
+	vital := c.vital[f.addr] || len(s.coverage.own) == 0
+
+	return now.Sub(c.began) < timeout && (vital || f.silence(now) < timeout/4)
 }

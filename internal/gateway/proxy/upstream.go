@@ -43,6 +43,8 @@ type shape struct {
 	resp3     bool
 	tracks    bool // it serves CLIENT TRACKING, in RESP3
 	databases int  // 0: it does not tell
+	// allowsAll is set if its user "default" may run every command on every key.
+	allowsAll bool
 	// fragile is set for proxies such as Twemproxy, which close the connection on a command that
 	// they do not know.
 	fragile bool
@@ -57,7 +59,10 @@ type upstream struct {
 	subs   *subscriber
 
 	breakers breakers
-	scripts  loadedScripts
+	scripts  keptScripts
+	// sharesScripts is set while all nodes give each other their scripts, so that scripts.go has nothing to do.
+	sharesScripts atomic.Bool
+	seesScripts   atomic.Bool // a client has sent one
 
 	shape     atomic.Pointer[shape] // nil until it has answered once
 	version   atomic.Value          // string: redis_version of a foreign server
@@ -307,6 +312,8 @@ func (u *upstream) interview(x *respclient.Exclusive, sh *shape) (err error) {
 				"allow ring|window for the proxy's user, or give the proxy the same max-value", "err", status.Err())
 		}
 	}
+	u.sharesScripts.Store(sharesScripts(fields))
+	sh.allowsAll = sh.native && u.o.Username == "" && allowsAll(ask("ACL", "GETUSER", "default"))
 	sh.databases = databasesIn(ask("CONFIG", "GET", "*databases"), sh.cluster)
 	sh.resp3 = ask("HELLO", "3").Kind == resp.Map
 	sh.tracks = sh.resp3 && !isError(ask("CLIENT", "TRACKING", "OFF"))

@@ -80,7 +80,10 @@ func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
 		return replies[i]
 	}
 	all := replies[0]
-	u.scripts.note(&j.Command, all)
+	if j.Spec.ID == command.ScriptLoad || j.Spec.ID == command.ScriptFlush {
+		u.noteScript()
+		u.scripts.note(&j.Command)
+	}
 	for _, v := range replies[1:] {
 		switch policy {
 		case "agg_sum":

@@ -174,15 +174,15 @@ func evictionPolicy(p *string) Kind {
 // toggle is on or off. As a flag without a value it means on.
 func toggle(p *bool) Kind { return boolean("switch", p, "on", "off") }
 
-// toggleOrAuto is a toggle with auto as a third position.
-func toggleOrAuto(p *string) Kind {
-	return Kind{Type: "switch", Choices: []string{"on", "off", auto}, field: p, set: func(s string) (_ string, err error) {
-		*p = auto
-		if !strings.EqualFold(s, auto) {
+// toggleOr is a toggle with a third position.
+func toggleOr(third string, p *string) Kind {
+	return Kind{Type: "switch", Choices: []string{"on", "off", third}, field: p, set: func(s string) (_ string, err error) {
+		*p = third
+		if !strings.EqualFold(s, third) {
 			*p, err = parseSwitch(s, "on", "off")
 		}
 
-		return *p, unless(err == nil, "%q is unknown; choose one of: on, off, auto", s)
+		return *p, unless(err == nil, "%q is unknown; choose one of: on, off, %s", s, third)
 	}}
 }
 

@@ -18,7 +18,9 @@ type Proxy struct {
 	Auth, OnFailure   string
 	Timeout           time.Duration
 	InFlight, Links   int
-	SplitTransactions bool
+	SplitTransactions string
+	OnMessageGap      string
+	IdleTimeout       time.Duration // of proxy-addr
 	FailFast          string
 	ReplicaReads      bool
 }
@@ -37,6 +39,8 @@ func proxyKeys(p *Proxy) []Key {
 	return slices.Concat([]Key{
 		{Name: "proxy-addr", Example: "10.0.0.1:6379", Kind: address(&p.Addr),
 			Usage: "second address of a node, on which it is a proxy for the whole cluster; see docs/operate/proxy.md"},
+		{Name: "proxy-idle-timeout", Default: "0", Example: "5m", Kind: duration(&p.IdleTimeout, 0, maxIdleTimeout),
+			Usage: "idle-timeout for the clients of proxy-addr"},
 		{Name: "memcached-addr", Example: "10.0.0.1:11211", Kind: address(&p.Memcached),
 			Usage: "address on which the proxy speaks memcached's text and meta protocol; see docs/operate/memcached.md"},
 	}, upstreamKeys("upstream", "addresses of some nodes of the cluster behind the proxy, or of a single server; with proxy-addr it defaults to the node itself", &p.Upstream), []Key{
@@ -46,12 +50,14 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "time limit for a command in the proxy, including redirects and waiting for a failover"},
 		{Name: "on-failure", Default: "error", Example: "miss", Kind: oneOf(&p.OnFailure, "error", "miss"),
 			Usage: "what MGET through the proxy answers when a node fails: an error, or null for that node's keys"},
-		{Name: "fail-fast", Default: auto, Example: "off", Kind: toggleOrAuto(&p.FailFast),
+		{Name: "fail-fast", Default: auto, Example: "off", Kind: toggleOr(auto, &p.FailFast),
 			Usage: "fail commands at once while their node hangs: with auto after a silence of 3s or of timeout, whichever is longer; with on already once a command and then a PING have timed out"},
 		{Name: "replica-reads", Default: "off", Example: "on", Kind: toggle(&p.ReplicaReads),
 			Usage: "let the proxy read from a replica once the owner has been silent for 300ms; the answer can be up to 15s behind writes that go past this proxy"},
-		{Name: "split-transactions", Default: "on", Example: "off", Kind: toggle(&p.SplitTransactions),
-			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH, and RENAME into a copy and a delete; off answers CROSSSLOT"},
+		{Name: "split-transactions", Default: "on", Example: "all", Kind: toggleOr("all", &p.SplitTransactions),
+			Usage: "run a transaction across slots without WATCH as one for each slot: with on if it holds only unconditional writes, deletes and expiries, with all always; off answers CROSSSLOT, also to RENAME"},
+		{Name: "on-message-gap", Default: "log", Example: "close", Kind: oneOf(&p.OnMessageGap, "log", "close"),
+			Usage: "what the proxy does when subscribers may have missed messages, as in a node's crash: log it, or also close them, so that they know"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
 			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
 		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),
@@ -125,12 +131,12 @@ func (p *Proxy) moveConflicts() []Conflict {
 
 // sharedWithProxy are the keys of a node that `ringcache proxy` has too.
 const sharedWithProxy = "profile addr cluster-secret drain-timeout max-value password users aclfile max-clients max-clients-per-address " +
-	"protected-mode output-limit buffer-limit redis-version io loops tls-cert tls-key tls-ca tls-auth-clients admin admin-pprof log-level log-format"
+	"protected-mode idle-timeout output-limit buffer-limit redis-version io loops tls-cert tls-key tls-ca tls-auth-clients admin admin-pprof log-level log-format"
 
 // ForProxy returns the key as `ringcache proxy` understands it, and whether it uses it.
 func (k Key) ForProxy() (Key, bool) {
 	switch k.Name {
-	case "proxy-addr":
+	case "proxy-addr", "proxy-idle-timeout":
 		return k, false
 	case "addr":
 		k.Default, k.Usage = "127.0.0.1:6379", "address to listen on; a second proxy of the same user can listen there too"
@@ -139,7 +145,9 @@ func (k Key) ForProxy() (Key, bool) {
 	case "cluster-secret":
 		k.Usage = "as on a node, any secret ends protected mode, unless protected-mode is yes"
 	case "drain-timeout":
-		k.Usage = "how long busy clients are served after SIGTERM; auto is 5s"
+		k.Usage = "how long busy clients are served after SIGTERM; a fifth of it without a command ends that early; auto is 5s"
+	case "idle-timeout":
+		k.Usage = "close a client that has sent nothing for this long, unless it is subscribed, monitors or waits for a reply; 0 never does"
 	case "max-memory":
 		k.Default = "1gb" // unused, but a share would need the machine's memory
 	case "max-value":

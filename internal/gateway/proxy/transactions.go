@@ -1,0 +1,101 @@
+package proxy
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// Cache frameworks wrap a batch of writes in MULTI to save round trips, not for atomicity, and some
+// clients do so with every pipeline. This file says which transactions are split by slot.
+
+// Splitting is the setting split-transactions.
+type Splitting string
+
+// The values of Splitting. No transaction is split after WATCH.
+const (
+	SplitWrites  Splitting = "on" // those that can be repeated after a partial failure
+	SplitNothing Splitting = "off"
+	SplitAll     Splitting = "all"
+)
+
+const errCrossSlotExec = errCrossSlot + "; the proxy splits no transaction after WATCH, and by default only unconditional writes, deletes and expiries; " +
+	"set split-transactions to all (then a transaction is atomic only per slot, and a retry may count twice), or give the keys one {hash tag}"
+
+func (p *Proxy) splitting() Splitting { return p.splitMode.Load().(Splitting) }
+
+func (p *Proxy) setSplitting(value string) error {
+	words := map[string]Splitting{"on": SplitWrites, "yes": SplitWrites, "off": SplitNothing, "no": SplitNothing, "all": SplitAll}
+	mode, known := words[strings.ToLower(value)]
+	if !known {
+		return errors.New("argument must be on, off or all")
+	}
+
+	p.splitMode.Store(mode)
+	return nil
+}
+
+// allowSplit marks a transaction that may be split if its keys are in several slots.
+func (c *client) allowSplit(exec *Command) {
+	switch mode := c.p.splitting(); {
+	case c.sentWatch, mode == SplitNothing:
+	case c.s.Tracks() && isCachedMGet(exec.Queued):
+		exec.isBatch = true
+	default:
+		exec.isBatch = mode == SplitAll || isBatchWrite(exec.Queued)
+		exec.abortsWhole = mode == SplitAll
+	}
+}
+
+// isUnconditional reports whether a command has the same effect whatever its keys hold, so that a
+// batch of them can be repeated after a partial failure.
+func isUnconditional(c Command) bool {
+	switch c.Spec.Name {
+	case "mset":
+		return len(c.Args)%2 == 1
+	case "del", "unlink", "persist", "hset", "hmset", "hdel", "sadd", "srem", "zrem":
+		return c.Spec.Parent == nil
+	case "expire", "pexpire", "expireat", "pexpireat":
+		return len(c.Args) == 3
+	case "zadd": // options stand before the first score
+		_, err := strconv.ParseFloat(string(c.Args[2]), 64)
+		return err == nil
+	}
+	return c.Spec.Overwrites(c.Args)
+}
+
+// isBatchWrite reports whether a transaction holds nothing but unconditional writes.
+func isBatchWrite(queued []Command) bool {
+	return !slices.ContainsFunc(queued, func(c Command) bool { return !isUnconditional(c) })
+}
+
+// isCachedMGet reports whether a transaction is PTTL of some keys and then MGET. That is how rueidis fills
+// its cache, and MGET is atomic only per slot anyway.
+func isCachedMGet(queued []Command) bool {
+	other := slices.IndexFunc(queued, func(c Command) bool { return c.Spec.ID != command.PTTL })
+	return other > 0 && other == len(queued)-1 && queued[other].Spec.ID == command.MGet
+}
+
+// spreadError turns an error in place of EXEC's reply into one for each command; see expectsReplies.
+func (r *request) spreadError() {
+	const longTexts = 64 << 10 // beyond that, the reply would be far larger than the request
+	failure := decode(r.reply.Buf).Text()
+	w := r.writer()
+	w.Array(int(r.queued))
+	for range r.queued {
+		w.Error(failure)
+		if len(w.Buf) > longTexts {
+			failure = resp.ReplyError(failure).Code()
+		}
+	}
+	r.reply.Buf = w.Buf
+}
+
+// expectsReplies reports whether a client may take any reply to EXEC for an array. phpredis before
+// version 6 does, and after an error waits for the elements until its timeout, a minute by default.
+// It cannot be told from other clients that give no library name.
+func (c *client) expectsReplies(proto int) bool { return proto == 2 && c.s.Library() == "" }
