@@ -12,7 +12,6 @@ import (
 
 // noteAbsences follows a change of the View, before any slot does.
 func (c *copies) noteAbsences(old, v *topology.View, members []membership.Peer) {
-	c.n.rules.quotas.Follow(v)
 	c.endAbsences(old, v)
 
 	for _, m := range members {

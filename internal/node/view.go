@@ -217,6 +217,7 @@ func (n *Node) rebuild() (again time.Duration) {
 	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
 		again = end
 	}
+	n.rules.quotas.Follow(v)
 	t := handoff.TargetsOf(v)
 	t.Ended = old.endedBy(snap)
 	n.barrier.Adopt(t, p.suspects(), func() { n.pub.Store(p) })

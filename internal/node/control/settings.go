@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -13,7 +14,9 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -54,7 +57,7 @@ func (s *Service) askSettings(members []topology.Member) toldSettings {
 	answers := make([][]controlapi.SettingValue, len(members))
 	peer.ForEach(members, peer.AskParallel, func(i int, m *topology.Member) {
 		if m.State != topology.Joining {
-			answers[i], _ = settingsTopic.Ask(s.o.Members, m, salt) // an earlier release refuses
+			answers[i] = s.settingsOf(m, salt)
 		}
 	})
 
@@ -64,6 +67,22 @@ func (s *Service) askSettings(members []topology.Member) toldSettings {
 	}
 
 	return told
+}
+
+// settingsOf returns nothing for a silent member. Of an earlier release it can learn only max-value.
+func (s *Service) settingsOf(m *topology.Member, salt string) []controlapi.SettingValue {
+	values, err := settingsTopic.Ask(s.o.Members, m, salt)
+	if _, refused := errors.AsType[resp.ReplyError](err); !refused {
+		return values
+	}
+
+	room, err := maxValueTopic.Ask(s.o.Members, m, peer.None{})
+	if err != nil {
+		return nil
+	}
+
+	inForce := maxValueOf(s.limits.Records(), room.Configured)
+	return []controlapi.SettingValue{{Name: maxValueName, Value: setting.FormatSize(int64(inForce))}}
 }
 
 func (s *Service) differences(nodes []controlapi.Node, told toldSettings) []controlapi.Difference {
@@ -106,7 +125,7 @@ func (s *Service) compareWith(members []topology.Member) (all []controlapi.Diffe
 	}
 
 	// The figures cost more, and are needed only beside an earlier release.
-	if slices.ContainsFunc(nodes, func(n controlapi.Node) bool { return told[n.ID] == nil }) {
+	if slices.ContainsFunc(nodes, func(n controlapi.Node) bool { return len(told[n.ID]) < len(told[nodes[0].ID]) }) {
 		peer.ForEach(members, peer.AskParallel, func(i int, m *topology.Member) {
 			figures, err := figuresTopic.Ask(s.o.Members, m, nil)
 			nodes[i].Figures = figures

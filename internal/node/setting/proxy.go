@@ -135,6 +135,8 @@ const sharedWithProxy = "profile addr cluster-secret drain-timeout max-value pas
 
 // ForProxy returns the key as `ringcache proxy` understands it, and whether it uses it.
 func (k Key) ForProxy() (Key, bool) {
+	k.UnlessSame = "" // proxies are no members
+
 	switch k.Name {
 	case "proxy-addr", "proxy-idle-timeout":
 		return k, false
