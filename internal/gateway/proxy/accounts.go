@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -32,6 +33,7 @@ type account struct {
 	root     *account                     // of database 0, which alone has sessions, others and a canary
 	routes   [][2][2]route                // by loop, which guards them, side and protocol
 	peers    []*respclient.Peers          // by side: for commands on whole nodes, which would hold up the others
+	listers  []*respclient.Peers          // likewise for KEYS, which would hold up those
 	sessions map[*server.Session]struct{} // guarded by accounts.mu
 	closed   atomic.Bool
 
@@ -64,6 +66,13 @@ func (p *Proxy) newAccount(as credentials) (*account, error) {
 			return nil, err
 		}
 		a.peers = append(a.peers, peers)
+
+		o.StallAfter = longestListing * p.o.Timeout
+		listers, err := respclient.NewPeers(o)
+		if err != nil {
+			return nil, err
+		}
+		a.listers = append(a.listers, listers)
 	}
 	return a, nil
 }
@@ -186,7 +195,7 @@ func (p *Proxy) closeAccount(a *account) {
 }
 
 func (a *account) closePeers() {
-	for _, peers := range a.peers {
+	for _, peers := range slices.Concat(a.peers, a.listers) {
 		peers.Close()
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
 func TestLargeCacheCouldNotBeCleared(t *testing.T) {
@@ -52,4 +54,31 @@ func TestLargeDeleteIsBookedByItsBatch(t *testing.T) {
 	c := dial(t, startProxy(t, o, addNode(t).Addr).Addr())
 
 	c.want("DEL"+numbered(" %d", 200_000)+"; SET large "+strings.Repeat("v", 100_000)+"; STRLEN large", "0; OK; 100000")
+}
+
+func TestKeysOfALargeCacheRanIntoTheTimeout(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{})
+		c := s.dial(p.Addr())
+		c.want("MSET"+numbered(" k%d v", 30), "OK")
+
+		// Only the connections of KEYS are slow, as if the nodes were busy with it.
+		slow := p.sides[New].connOptions(nil, 2)
+		slow.Dialer = s.Net.Dialer("slow")
+		slow.DialTimeout = time.Minute
+		slow.StallAfter = time.Minute
+		listers, err := respclient.NewPeers(slow)
+		check(t, err)
+		p.own.listers[New] = listers
+		s.Net.Distance("slow", "a", 2*time.Second)
+		c.want("KEYS k29", "[k29]")
+
+		s.Net.Pause("a", true)
+		defer s.Net.Pause("a", false)
+		began := time.Now()
+		c.want("KEYS k29", "-RCUNAVAILABLE a:7001...")
+		if took := time.Since(began); took > p.o.Timeout*11/10 {
+			t.Errorf("a silent node was waited for %v", took)
+		}
+	})
 }

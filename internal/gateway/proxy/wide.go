@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -19,7 +20,11 @@ const freshTable = 250 * time.Millisecond
 
 // ask sends a command to some nodes at once. A failure becomes an error reply.
 func (u *upstream) ask(ctx context.Context, as *account, nodes []string, args ...[]byte) []resp.Value {
-	req, replies, peers := resp.AppendCommand(nil, args...), make([]resp.Value, len(nodes)), as.peers[u.side]
+	return u.askOn(ctx, as.peers[u.side], nodes, args)
+}
+
+func (u *upstream) askOn(ctx context.Context, peers *respclient.Peers, nodes []string, args [][]byte) []resp.Value {
+	req, replies := resp.AppendCommand(nil, args...), make([]resp.Value, len(nodes))
 	if peers.Len() > respclient.DefaultMaxConns/2 {
 		current := u.nodes()
 		for _, addr := range slices.DeleteFunc(peers.Addrs(), func(a string) bool { return slices.Contains(current, a) }) {
@@ -55,12 +60,58 @@ func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies 
 	}
 	for {
 		nodes = u.nodes()
-		replies = u.ask(ctx, j.r.account, nodes, j.Args...)
+		if j.Spec.ID == command.Keys {
+			replies = u.listKeys(ctx, j, nodes)
+		} else {
+			replies = u.ask(ctx, j.r.account, nodes, j.Args...)
+		}
 		failed := slices.ContainsFunc(replies, isUnavailable)
 		if !read || !failed || j.Spec.ID == command.RandomKey || u.breakers.countOpen() > 0 || u.refresh(ctx, 0) != nil || ctx.Err() != nil {
 			return nodes, replies
 		}
 	}
+}
+
+// longestListing bounds KEYS, as a multiple of the timeout.
+const longestListing = 60
+
+// listKeys sends KEYS, whose time grows with the keys. Spring needs it to clear a cache, so it may go on after
+// ctx has ended, for as long as all nodes answer PING.
+func (u *upstream) listKeys(ctx context.Context, j *job, nodes []string) []resp.Value {
+	timeout := u.p.o.Timeout
+	listing, stop := context.WithTimeout(u.p.ctx, longestListing*timeout)
+
+	var watch sync.WaitGroup
+	var silence resp.Value
+	watch.Go(func() { // ends with listing
+		defer stop()
+
+		for deadline, _ := ctx.Deadline(); await.Sleep(listing, timeout/2); deadline = time.Now().Add(timeout + timeout/2) {
+			ping, cancel := context.WithDeadline(listing, deadline)
+			pongs := u.ask(ping, j.r.account, nodes, []byte("PING"))
+			cancel()
+
+			if i := slices.IndexFunc(pongs, isUnavailable); i >= 0 && listing.Err() == nil {
+				silence = pongs[i]
+				return
+			}
+		}
+	})
+
+	listers := j.r.account.listers[u.side]
+	replies := u.askOn(listing, listers, nodes, j.Args)
+	stop()
+	watch.Wait()
+
+	for i, reply := range replies {
+		if isUnavailable(reply) { // nothing else gives a silent one up in time
+			listers.Forget(nodes[i])
+		}
+	}
+	if isError(silence) && slices.ContainsFunc(replies, isError) { // it names the node that is to blame
+		return []resp.Value{silence}
+	}
+	return replies
 }
 
 func isError(v resp.Value) bool { return v.Kind == resp.Error }
