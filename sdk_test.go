@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 // squares is a typed cache on a node.
@@ -210,30 +211,51 @@ func TestOwnersHotAgeHidAnInvalidationFromItsAuthor(t *testing.T) {
 	})
 }
 
-func BenchmarkLocalHit(b *testing.B) {
+// A hit costs the stored key and the caller's copy of the value.
+func TestLocalHitCopiedItsValueTwice(t *testing.T) {
+	if racetest.Enabled {
+		t.Skip("the race detector makes pools forget")
+	}
+
+	for name, get := range localHits(t, []string{"key"}) {
+		if n := testing.AllocsPerRun(1000, func() { _, _ = get(t.Context(), "key") }); n > 2 {
+			t.Errorf("%s: %v allocations", name, n)
+		}
+	}
+}
+
+// localHits stores the keys in a node of its own, and returns the ways to read them.
+func localHits(t testing.TB, keys []string) map[string]LoadFunc {
 	n, err := Open(Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20})
 	if err != nil {
-		b.Fatal(err)
+		t.Fatal(err)
 	}
-	defer n.Close()
+	t.Cleanup(func() { n.Close() })
 
 	load := func(context.Context, string) ([]byte, error) { return make([]byte, 100), nil }
 	g, groupErr := NewGroup(n, "row", load)
-	c, _ := client.Open(b.Context(), client.Options{Node: n}) // NewCache refuses nil
+	c, _ := client.Open(t.Context(), client.Options{Node: n}) // NewCache refuses nil
 	typed, err := client.NewCache(c, client.CacheOptions[string, []byte]{Name: "row", Loader: client.LoaderFunc[string, []byte](load)})
 	if err = errors.Join(err, groupErr); err != nil {
-		b.Fatal(err)
+		t.Fatal(err)
 	}
 
-	keys := make([]string, 10_000)
-	for i := range keys {
-		keys[i] = fmt.Sprint("product-", i)
-		if err := g.Set(b.Context(), keys[i], make([]byte, 100)); err != nil {
-			b.Fatal(err)
+	for _, key := range keys {
+		if err := g.Set(t.Context(), key, make([]byte, 100)); err != nil {
+			t.Fatal(err)
 		}
 	}
 
-	for name, get := range map[string]LoadFunc{"group": g.Get, "typed": typed.Get} {
+	return map[string]LoadFunc{"group": g.Get, "typed": typed.Get}
+}
+
+func BenchmarkLocalHit(b *testing.B) {
+	keys := make([]string, 10_000)
+	for i := range keys {
+		keys[i] = fmt.Sprint("product-", i)
+	}
+
+	for name, get := range localHits(b, keys) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {

@@ -204,6 +204,8 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 	}
 	if own, ok := o.Codec.(*codec[V]); ok && own.adopt != nil {
 		c.Decode = own.adopt
+	} else if ok {
+		c.Adopt = own.take
 	}
 	if o.Key == nil && reflect.Zero(reflect.TypeFor[K]()).CanInt() {
 		c.Number = func(k K) int64 { return reflect.ValueOf(k).Int() }

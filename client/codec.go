@@ -25,6 +25,7 @@ type codec[V any] struct {
 	encode func([]byte, V) ([]byte, error)
 	decode func([]byte) (V, error)
 	adopt  func([]byte) (V, error) // optional: decode for bytes that will never change
+	take   func([]byte) V          // optional: decode for bytes that nobody else has
 }
 
 func (c *codec[V]) Append(dst []byte, v V) ([]byte, error) { return c.encode(dst, v) }
@@ -53,6 +54,8 @@ func Raw[V ~string | ~[]byte]() Codec[V] {
 	if reflect.TypeFor[V]().Kind() == reflect.String {
 		c.decode = func(b []byte) (V, error) { return V(b), nil } // the conversion copies
 		c.adopt = func(b []byte) (V, error) { return V(unsafe.String(unsafe.SliceData(b), len(b))), nil }
+	} else {
+		c.take = func(b []byte) V { return V(b) }
 	}
 	return c
 }

@@ -10,10 +10,10 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/lib/striped"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/sdk/nearcache"
@@ -41,7 +41,7 @@ type Cache = loader.Cache[string, []byte]
 type Group struct {
 	Cache *Cache
 
-	LocalHits, PeerHits atomic.Uint64
+	LocalHits, PeerHits striped.Counter
 
 	remote  loader.Call[string, []byte] // for the keys of other nodes
 	standIn standIn
@@ -113,7 +113,7 @@ func (g *Group) Get(ctx context.Context, key string) ([]byte, error) {
 	return r.Value, r.Err
 }
 
-func countHit(source loader.Event, hits *atomic.Uint64) {
+func countHit(source loader.Event, hits *striped.Counter) {
 	if source == loader.FromCluster || source == loader.FromNegative || source == loader.FromCopy {
 		hits.Add(1)
 	}

@@ -21,6 +21,7 @@ import (
 	"unicode"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/lib/striped"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
@@ -138,9 +139,10 @@ type Cache[K comparable, V any] struct {
 	Config[K, V] // with defaults; never written
 	rt           *Runtime
 	*gate
-	own    Call[K, V] // of reads that bring none
-	stacks *Limiter   // of panics in the log
-	counts [NumEvents]atomic.Uint64
+	own    Call[K, V]               // of reads that bring none
+	stacks *Limiter                 // of panics in the log
+	hits   striped.Counter          // of FromCluster, which all processors count at once
+	counts [NumEvents]atomic.Uint64 // of the other events
 
 	mu      sync.Mutex
 	flights map[flightID]*flight[K, V]
@@ -240,10 +242,21 @@ func (c *Cache[K, V]) StoredKey(key K) (string, error) {
 }
 
 // Count returns how often an event has happened.
-func (c *Cache[K, V]) Count(e Event) uint64 { return c.counts[e].Load() }
+func (c *Cache[K, V]) Count(e Event) uint64 {
+	if e == FromCluster {
+		return c.hits.Load()
+	}
+
+	return c.counts[e].Load()
+}
 
 func (c *Cache[K, V]) note(e Event, name string, err error) {
-	c.counts[e].Add(1)
+	if e == FromCluster {
+		c.hits.Add(1)
+	} else {
+		c.counts[e].Add(1)
+	}
+
 	if c.Observe != nil {
 		c.Observe(e, name, err)
 	}

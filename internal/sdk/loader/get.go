@@ -117,24 +117,37 @@ func (c *Cache[K, V]) usualHit(name string, call *Call[K, V], began *moment, rep
 	if c.stateAt(&e, r.Written, began.time) != fresh {
 		return false
 	}
-	if c.Adopt != nil && !c.remembers(call) {
+
+	// The bytes of the reply go either to the memory of last known values or to the caller, never to both.
+	keep := c.remembers(call) && !c.confirm(e.version, began)
+	if c.Adopt != nil && !keep {
 		r.Value = c.Adopt(e.body)
 	} else if r.Value, err = c.Decode(e.body); err != nil {
 		return false
 	}
-	if c.remembers(call) {
-		c.remember(name, &answer{data: e.body, source: FromCluster, written: r.Written, node: reply.Node, label: c.Version}, e.version, began)
+	if keep {
+		c.keep(name, &answer{data: e.body, source: FromCluster, written: r.Written, node: reply.Node, label: c.Version}, e.version, began)
 	}
+
 	c.note(FromCluster, name, nil)
 	return true
 }
 
-// remember keeps a hit as the key's last known answer.
+// remember makes a hit the key's last known answer.
 func (c *Cache[K, V]) remember(name string, a *answer, version uint64, began *moment) {
-	if c.HotTTL > 0 || c.Plain || !c.rt.memory.confirmedRecently(version, *began) {
-		c.rt.memory.put(name, a, version, *began)
-		c.heard(a.node, began.time)
+	if !c.confirm(version, began) {
+		c.keep(name, a, version, began)
 	}
+}
+
+// confirm notes a read of a version, and tells whether that is enough because the memory has it. If not, call keep.
+func (c *Cache[K, V]) confirm(version uint64, began *moment) bool {
+	return c.HotTTL <= 0 && !c.Plain && c.rt.memory.confirmedRecently(version, *began)
+}
+
+func (c *Cache[K, V]) keep(name string, a *answer, version uint64, began *moment) {
+	c.rt.memory.put(name, a, version, *began)
+	c.heard(a.node, began.time)
 }
 
 // resolve turns the cluster's reply into the result of a Get.

@@ -23,16 +23,22 @@ const (
 	// units of 2^unitBits ns (17 ms). A period has 2^periodBits units (1.07 s).
 	unitBits, periodBits = 24, 6
 	timeMask             = 1<<24 - 1
-	recentStamps         = 16384
+	versionShift         = 40
+
+	// The stamps of versions with the same low bits share a set, which is one cache line. With a
+	// single place for each, half of 10,000 keys would keep pushing each other out.
+	stampSets, stampsPerSet = 2048, 8
 )
 
 // memory keeps the last known answers of a process.
 type memory struct {
-	seed   maphash.Seed
-	shards [memoryShards]memoryShard
 	// recent has stamps of confirmations, by version, so that frequent reads take no lock.
-	recent [recentStamps]atomic.Uint64
+	// It comes first, so that its sets begin where cache lines do.
+	recent [stampSets][stampsPerSet]atomic.Uint64
 	turns  atomic.Uint64 // of generations
+	seed   maphash.Seed
+	_      [48]byte // keeps the first shard's lock off the line of turns, which every read needs
+	shards [memoryShards]memoryShard
 }
 
 type memoryShard struct {
@@ -85,19 +91,40 @@ func (m *memory) get(name string) (memo, bool) {
 }
 
 func stampOf(version, changes uint64, at time.Time) uint64 {
-	return version>>40<<40 | changes&0xffff<<24 | uint64(at.UnixNano()>>unitBits)&timeMask
+	return version>>versionShift<<versionShift | changes&0xffff<<24 | uint64(at.UnixNano()>>unitBits)&timeMask
 }
 
 // confirmedRecently notes a read, and tells whether one of this version has reached put in the
 // current period, with no write and no new generation since. If not, the caller must call put.
 func (m *memory) confirmedRecently(version uint64, began moment) bool {
-	stamp, last := stampOf(version, began.tick+m.turns.Load(), began.time), &m.recent[version%recentStamps]
+	stamp := stampOf(version, began.tick+m.turns.Load(), began.time)
+	last := m.placeOf(version, stamp)
+
 	return last.Load() == stamp || last.Swap(stamp)>>periodBits == stamp>>periodBits
+}
+
+// placeOf returns the place that has a version's stamp, or else the one of its set that is longest unused at the time of now.
+func (m *memory) placeOf(version, now uint64) *atomic.Uint64 {
+	set := &m.recent[version%stampSets]
+	for i := range set {
+		if set[i].Load()>>versionShift == version>>versionShift {
+			return &set[i]
+		}
+	}
+
+	oldest := &set[0]
+	for i := range set {
+		if (now-set[i].Load())&timeMask > (now-oldest.Load())&timeMask {
+			oldest = &set[i]
+		}
+	}
+
+	return oldest
 }
 
 // updated returns e with the time of the last read that only left a stamp.
 func (m *memory) updated(e memo) memo {
-	last := m.recent[e.version%recentStamps].Load()
+	last := m.placeOf(e.version, 0).Load()
 	if own := stampOf(e.version, last>>24, e.confirmed); last > own && last>>periodBits == own>>periodBits {
 		e.confirmed = e.confirmed.Add(time.Duration(last-own-1) << unitBits)
 	}

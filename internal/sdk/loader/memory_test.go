@@ -1,6 +1,7 @@
 package loader
 
 import (
+	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
@@ -53,5 +54,26 @@ func TestReadsWithoutTheLockStillConfirm(t *testing.T) {
 		if age := now.time.Sub(e.confirmed); age < 0 || age > 34*time.Millisecond || puts > 7 {
 			t.Fatalf("after %d ms: confirmed %v ago, %d puts", ms, age, puts)
 		}
+	}
+}
+
+// With one place for each stamp, 46 % of these reads took the lock.
+func TestStampsOfManyKeysPushedEachOtherOut(t *testing.T) {
+	const keys = 10_000
+	m := newMemory(1 << 20)
+	now := moment{time: time.UnixMilli(1e12)}
+
+	locked := 0
+	for pass := range 2 {
+		versions := rand.New(rand.NewPCG(1, 1))
+		for range keys {
+			if !m.confirmedRecently(versions.Uint64(), now) && pass > 0 {
+				locked++
+			}
+		}
+	}
+
+	if locked > keys/10 {
+		t.Errorf("%d of %d repeated reads took the lock", locked, keys)
 	}
 }
