@@ -202,10 +202,12 @@ func (s *Service) growCopies(v, complete *topology.View) (hasGuests bool) {
 		usual[slot] = slices.Contains(complete.Successors(room[:0], slot, replicas), usualSelf)
 	}
 
+	held := replicatedSlots(v, self, replicas)
 	return s.o.Engine.GrowQuotas(engine.Growth{
-		Copies: true,
-		Times:  replicatedSlots(v, self, replicas) / max(replicatedSlots(complete, usualSelf, replicas), 1),
-		Usual:  func(slot uint16) bool { return usual[slot] },
+		Copies:       true,
+		Times:        held / max(replicatedSlots(complete, usualSelf, replicas), 1),
+		CopiesPerKey: held / float64(max(v.OwnedBy(self), 1)),
+		Usual:        func(slot uint16) bool { return usual[slot] },
 	})
 }
 

@@ -18,6 +18,19 @@ const (
 	heirsKeys = 1.5
 )
 
+// GrownReplicas returns how far a quota for replicas grows, of the most that it could, if a class needs so many bytes.
+//
+// The last part of the share is only for a class that then fits. One that overflows keeps a little more than its quota,
+// which would leave new replicas no room: each would cost a search through all the promised ones.
+func GrownReplicas(most, needed float64) float64 {
+	const chance = 1.03 // needed is an estimate
+	if needed*chance <= most {
+		return most
+	}
+
+	return most * mostOfReplicas / grownOfReplicas
+}
+
 // Room is what a node has.
 type Room struct {
 	Memory       int64

@@ -20,6 +20,8 @@ type Growth struct {
 	Copies bool
 	// Times is the slots that the node is to hold now, divided by its usual ones.
 	Times float64
+	// CopiesPerKey is the slots of which it is to hold copies now, divided by those that it owns.
+	CopiesPerKey float64
 	// Usual tells the slots that it holds while all members are there.
 	Usual func(slot uint16) bool
 	// Coming tells those whose copies are about to become its own entries. It may be nil.
@@ -51,10 +53,17 @@ func (e *Engine) GrowQuotas(g Growth) (hasGuests bool) {
 
 	for class := range t.classes {
 		// A class beyond its quota has only a part of its keys promised, and its guests get the same part.
-		measure := max(e.grownQuota(t, class, g.Copies, 1), held.usual[class], 1)
-		byBytes := 1 + float64(held.guests[class])/float64(measure)
+		usualQuota := max(e.grownQuota(t, class, g.Copies, 1), 1)
+		byBytes := 1 + float64(held.guests[class])/float64(max(usualQuota, held.usual[class]))
+		growth := max(g.Times, min(byBytes, wholeCluster))
 
-		t.account(class, g.Copies).growth.store(max(g.Times, min(byBytes, wholeCluster)))
+		if g.Copies {
+			most := e.grownQuota(t, class, true, math.Inf(1))
+			needed := g.CopiesPerKey * float64(t.accounts[class].own.bytes.Load())
+			growth = min(growth, keyclass.GrownReplicas(float64(most), needed)/float64(usualQuota))
+		}
+
+		t.account(class, g.Copies).growth.store(growth)
 		hasGuests = hasGuests || held.guests[class] > 0
 	}
 

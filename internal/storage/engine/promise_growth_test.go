@@ -63,12 +63,25 @@ func TestNoClassGrowsAtTheCostOfAnother(t *testing.T) {
 	for _, c := range s.KeyClasses() {
 		keys += c.Quota
 		replicas += c.ReplicaQuota
-		if c.Quota <= c.UsualQuota || c.Quota != c.MostQuota || c.ReplicaQuota != c.MostReplicaQuota {
+		if c.Quota <= c.UsualQuota || c.Quota != c.MostQuota || c.ReplicaQuota < c.MostReplicaQuota-1 {
 			t.Errorf("%+v", c)
 		}
 	}
 	if keys > siteLimit*60/100 || replicas > siteLimit/4 {
 		t.Errorf("of %d bytes, %d are promised to keys and %d to replicas", siteLimit, keys, replicas)
+	}
+}
+
+func TestClassThatOverflowsLeftNewCopiesNoRoom(t *testing.T) {
+	s := newSite(t, Options{ReplicaShare: 0.25})
+	s.logIn("s", 0, siteQuota)
+
+	for copiesPerKey, part := range map[float64]int64{1.5: 95, 2: 80} {
+		s.GrowQuotas(Growth{Copies: true, Times: 2, CopiesPerKey: copiesPerKey, Usual: inLowerHalf})
+
+		if got := (100*s.KeyClasses()[0].ReplicaQuota + s.replicaLimit()/2) / s.replicaLimit(); got != part {
+			t.Errorf("with %g copies for each key, the quota is %d %% of the share, want %d", copiesPerKey, got, part)
+		}
 	}
 }
 

@@ -354,9 +354,7 @@ func TestRowsPayForAGrownQuotaNoMoreThanTheAbsentShare(t *testing.T) {
 			for _, n := range s.living() {
 				use := s.use(n.Name)
 				st := n.Node.Engine().Stats()
-
-				// The share of replicas is kept to within a few segments, which are large beside so little memory.
-				if math.Abs(float64(use.Quota)/float64(use.UsualQuota)-times) > 0.15 || use.Bytes > use.Quota*4/3 || st.ReplicaBytes > shopMemory*28/100 {
+				if math.Abs(float64(use.Quota)/float64(use.UsualQuota)-times) > 0.15 || use.Bytes > use.Quota*4/3 || st.ReplicaBytes > shopMemory*26/100 {
 					s.t.Errorf("%s, %s has %+v and %d bytes of replicas", when, n.Name, use, st.ReplicaBytes)
 				}
 			}
