@@ -91,8 +91,7 @@ docs: ## regenerate the reference pages and the tables of results, and copy the 
 	go test -count=1 -run='^TestVersionIsTheSameEverywhere$$' . -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./cmd/ringcache ./cmd/ringcache/internal/config -update
 	go test -count=1 -run='Docs' ./internal/protocol/command ./internal/protocol/replycode -update
-	go test -count=1 -run='^TestDocsCurrent$$' ./internal/ops/adminhttp ./internal/lab/published -update
-	go test -C bench -count=1 -run='^TestDocsCurrent$$' ./sweep ./compress -update
+	go test -count=1 -run='^TestDocsCurrent$$' ./internal/ops/adminhttp ./internal/testkit/published -update
 	go test -C interop -count=1 -run='^TestDocsCurrent$$' ./rivals -update
 
 .PHONY: frameworks

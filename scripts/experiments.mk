@@ -4,15 +4,9 @@ RUNS ?= 1000
 SIZES ?=
 SETS ?= split kept soak locks
 
-.PHONY: comparison results rivals bench-compress bench-postgres bench-eviction bench-hitratio
+.PHONY: results rivals bench-compress bench-postgres bench-eviction bench-hitratio
 
-comparison: ## the README's table and picture for one application, in 8 minutes (ARGS='-runs 3 -dir docs/performance/results')
-	$(if $(RINGCACHE),,go build -buildvcs=true -o bin/ringcache ./cmd/ringcache)
-	go build -C interop -o ../bin/ringcache-rivals ./rivals
-	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
-		exec bin/ringcache-rivals comparison -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/comparison $(ARGS)
-
-results: ## measure the tables on nodes, SDK, proxy and grace three times, and save them (ONLY='sdk proxy' REDIS=PATH VALKEY=PATH)
+results: ## measure and save the manual's tables, in over two hours (ONLY='production flood' REDIS=PATH VALKEY=PATH TRIAL=1)
 	scripts/results.sh $(ONLY)
 
 rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, beside Valkey Cluster, 30 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seed 7 -short')
@@ -20,7 +14,7 @@ rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, bes
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/rivals $(ARGS)
 
-bench-compress: build ## what compression saves and costs, 10 minutes (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
+bench-compress: build ## what compression saves and costs (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && records=$(or $(abspath $(RECORDS)),$$(scripts/records.sh)) && \
 		cd bench && go run ./compress -records "$$records" -valkey "$$valkey" $(ARGS)
 
@@ -34,30 +28,16 @@ bench-eviction: $(if $(RINGCACHE),,build) ## drawn loads on a full node beside V
 bench-hitratio: ## hit ratios on traces and Zipf beside other caches (ARGS=-quick)
 	@cd bench && go run ./hitratio $(ARGS)
 
-.PHONY: bench-commands bench-full bench-crowds bench-memory bench-production bench-proxy bench-sdk
+.PHONY: bench-commands bench-production bench-proxy bench-sdk
 
 bench-commands: build ## CPU of every data command and memory of every type, over a ladder of sizes (ARGS='-run cpu -only ^HGET')
 	@cd bench && go run ./sweep $(foreach s,$(or $(REDIS),redis-server) $(VALKEY),-peer $(s)) $(ARGS)
 
-bench-full: $(if $(RINGCACHE),,build) ## CPU of the usual commands on a full node beside Valkey, 90 seconds (VALKEY=PATH RINGCACHE=PATH SAVE=FILE)
-	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && cd bench && \
-		go run ./sweep full -ringcache $(abspath $(or $(RINGCACHE),bin/ringcache)) -peer "$$valkey" -save '$(abspath $(SAVE))' $(ARGS)
+bench-production: build ## TLS, scripts, large values and new connections beside REDIS and VALKEY (ARGS='-loads script -before OLD -serve --single')
+	@cd bench && go run ./pair $(foreach s,$(or $(REDIS),redis-server) $(VALKEY),-peer $(s)) $(ARGS)
 
-bench-crowds: build ## 5,000 connections on a full node beside REDIS and VALKEY: evictions and memory (ARGS='-only TLS')
-	@cd bench && go run ./crowds -server '../bin/ringcache serve --single --addr 127.0.0.1:{port}' \
-		$(foreach s,$(or $(REDIS),redis-server) $(VALKEY),-server "$(s) --bind 127.0.0.1 --save '' --port {port}") $(ARGS)
-
-bench-memory: ## bytes per item beside redis-server, valkey-server and memcached
-	@scripts/setup.sh --bench
-	@cd bench && go run ./memory $(ARGS)
-
-bench-production: build ## TLS, scripts, large values and new connections beside REDIS and VALKEY (ARGS='-loads script -before OLD'; SERVE=--single)
-	@cd bench && go run ./pair -loads production -block 100ms -pairs 30 \
-		-a '../bin/ringcache serve --addr 127.0.0.1:{port} --max-memory 256mb $(SERVE)' \
-		$(foreach peer,$(or $(REDIS),redis-server) $(VALKEY),-b "$(peer) --bind 127.0.0.1 --save '' --port {port}") $(ARGS)
-
-bench-proxy: build ## the proxy beside predixy and nutcracker, if they are on the PATH: CPU, latency, MGET
-	@cd bench && go run ./pair -proxies ../bin/ringcache -block 250ms $(ARGS)
+bench-proxy: build ## the proxy beside twemproxy, if nutcracker is on the PATH: CPU, latency, MGET (REDIS=PATH)
+	@cd bench && go run ./pair proxies -peer $(or $(REDIS),redis-server) $(ARGS)
 
 bench-sdk: build ## the Go SDK beside go-redis and rueidis: stampedes and speed (ARGS='-run speed')
 	@cd bench && go run ./sdk $(ARGS)

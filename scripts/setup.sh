@@ -4,7 +4,6 @@
 #
 #   scripts/setup.sh               for all tests
 #   scripts/setup.sh --race        only the server and the CLI of Redis or Valkey, and a C compiler
-#   scripts/setup.sh --bench       Redis, and memcached
 #   scripts/setup.sh --frameworks  Redis, and Debian's part of `make frameworks`
 set -euo pipefail
 
@@ -22,10 +21,6 @@ wants redis-server has redis-server valkey-server
 wants redis-tools has redis-cli valkey-cli
 case "${1:-}" in
 --race) needs 'gcc libc6-dev' has gcc cc ;;
---bench)
-    needs redis-server has redis-server
-    needs memcached has memcached
-    ;;
 --frameworks)
     needs 'nodejs npm' has npm
     needs default-jdk-headless has javac

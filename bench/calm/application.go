@@ -37,10 +37,11 @@ type application struct {
 	rowSize int // bytes on average
 	shift   int // the number of the most popular row
 	filler  string
+	request func(*worker, *rand.Rand) (read, missed bool)
 }
 
 func newApplication(owners fleet.SlotTable, rows, rowSize int) *application {
-	return &application{owners: owners, rows: rows, rowSize: rowSize, filler: strings.Repeat("v", max(2*rowSize, 400))}
+	return &application{owners: owners, rows: rows, rowSize: rowSize, filler: strings.Repeat("v", max(2*rowSize, 400)), request: (*worker).browse}
 }
 
 // pick draws a row by the inverse of the continuous form of Zipf's law.
@@ -135,8 +136,20 @@ func (a *application) readRows(reads int, r *rand.Rand) (loads int, err error) {
 	return loads, w.close()
 }
 
-// request does what one request of a user would, without pipelines.
-func (w *worker) request(r *rand.Rand) (read, missed bool) {
+// getOrSet only reads or overwrites a row.
+func (w *worker) getOrSet(r *rand.Rand, writes float64) (read, missed bool) {
+	row := w.pick(r)
+	key := rowKey(row)
+	if r.Float64() < writes {
+		w.to(key).Do("SET", key, w.rowValue(row))
+		return false, false
+	}
+
+	return true, w.to(key).Do("GET", key) < 0
+}
+
+// browse does what one request of a user would, without pipelines.
+func (w *worker) browse(r *rand.Rand) (read, missed bool) {
 	switch kind := r.Float64(); {
 	case kind < 0.06:
 		key := "sess:" + strconv.Itoa(r.IntN(sessions))
@@ -194,22 +207,24 @@ func (t *tally) add(took time.Duration, read, missed bool) {
 	}
 }
 
-// take returns the figures since the last call.
-func (t *tally) take() (requests int, hitRatio float64, p99 time.Duration) {
+// take returns the figures since the last call. The servers' part of the cost is left open.
+func (t *tally) take() (requests int, c cost) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	var all latency.Summary
 	all.Add(&t.latencies)
 	requests = t.requests
-	hitRatio = 1 - float64(t.misses)/float64(max(t.reads, 1))
+	c.P50 = float64(all.Percentile(50).Microseconds())
+	c.P99 = float64(all.Percentile(99).Microseconds())
+	c.HitRatio = 1 - float64(t.misses)/float64(max(t.reads, 1))
 
 	t.requests = 0
 	t.reads = 0
 	t.misses = 0
 	t.latencies.Reset()
 
-	return requests, hitRatio, all.Percentile(99)
+	return requests, c
 }
 
 // run begins so many requests a second, at each full millisecond, until ctx ends.
@@ -223,7 +238,7 @@ func (a *application) run(ctx context.Context, rate int, seed uint64, done *tall
 			w := a.worker()
 			r := rand.New(rand.NewPCG(seed, uint64(i)))
 			for began := range due {
-				read, missed := w.request(r)
+				read, missed := a.request(w, r)
 				done.add(time.Since(began), read, missed)
 			}
 			failures[i] = w.close()

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 // The medians alone, 20 and 20, would call these equal.
@@ -13,7 +15,7 @@ func TestRatioIsOfNeighbouringTurns(t *testing.T) {
 	peer := []cost{{CPU: 20, Switches: 2}, {CPU: 40, Switches: 2}, {CPU: 10, Switches: 2}}
 
 	tables := newTables(options{})
-	tables.add("row", []product{{name: "own"}, {name: "peer"}}, [][]cost{own, peer})
+	tables.add("row", []servers.Product{{Name: "own"}, {Name: "peer"}}, [][]cost{own, peer})
 
 	if want := []string{"row", "20.0", "0.50", "1.00", "2.00"}; !slices.Equal(tables.cpu.Rows[0], want) {
 		t.Errorf("got %q, want %q", tables.cpu.Rows[0], want)

@@ -6,22 +6,21 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 // "calm full" loads full clusters with production settings all at once and without a pause, so that no periodic work
 // falls between two turns.
 
 const (
-	machines = 3
+	fullMachines = 3
 	// rowOverhead is about what a row takes beside its value.
 	rowOverhead = 40
 	// mostWarmReads bounds the reads that follow the preload.
@@ -31,7 +30,7 @@ const (
 )
 
 type fullOptions struct {
-	products []product
+	products []servers.Product
 	sizes    []int // MiB a machine
 	rowSize  int
 	rate     int
@@ -42,31 +41,19 @@ type fullOptions struct {
 	shift    time.Duration
 }
 
-// fullCost is what one cluster has used in one turn.
-type fullCost struct {
-	cost
-	HitRatio float64 `json:"hit_ratio"`
-}
-
 type fullResult struct {
-	Turns    []fullCost `json:"turns"`
-	Resident int64      `json:"resident_bytes"` // of all servers at the end
-	Idle     float64    `json:"idle_cpu_milliseconds_a_second"`
-	Loads    int        `json:"loads_after_crash,omitempty"`
+	Turns    []cost  `json:"turns"`
+	Resident int64   `json:"resident_bytes"` // of all servers at the end
+	Idle     float64 `json:"idle_cpu_milliseconds_a_second"`
+	Loads    int     `json:"loads_after_crash,omitempty"`
 }
 
 func runFull(args []string, stdout, stderr io.Writer) error {
-	o := fullOptions{products: []product{{name: "ring-cache"}, {name: "Valkey", valkey: true}}}
+	var o fullOptions
 	out := report.Output{W: stdout}
-	var others []product
 
 	f := out.Flags("calm full", stderr)
-	f.StringVar(&o.products[0].binary, "ringcache", "../bin/ringcache", "the program to measure")
-	f.StringVar(&o.products[1].binary, "valkey", "valkey-server", `its peer; "" leaves it out`)
-	f.Func("before", "another build of ring-cache, to be compared too; may be repeated", func(path string) error {
-		others = append(others, product{name: filepath.Base(path), binary: path})
-		return nil
-	})
+	products := productFlags(f)
 	report.Var(f, &o.sizes, "memory", "64,1024", "MiB of each machine; one row for each", report.List(report.AtLeast(16)))
 	report.Var(f, &o.rowSize, "row-size", "4000", "average bytes of a row", report.AtLeast(2))
 	report.Var(f, &o.rate, "rate", "2000", "requests a second to each cluster", report.AtLeast(1))
@@ -78,7 +65,7 @@ func runFull(args []string, stdout, stderr io.Writer) error {
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	o.products = slices.DeleteFunc(append(o.products, others...), func(p product) bool { return p.binary == "" })
+	o.products = products()
 
 	table := report.Table{Name: "calm-full", Head: []string{"machines, rows"},
 		Title: fmt.Sprintf("Three full machines at %d requests a second; %d turns of %s", o.rate, o.turns, o.turn)}
@@ -86,7 +73,7 @@ func runFull(args []string, stdout, stderr io.Writer) error {
 	for _, size := range o.sizes {
 		row := fmt.Sprintf("%s, %d B", report.Bytes(int64(size)<<20), o.rowSize)
 
-		groups := [][]product{o.products}
+		groups := [][]servers.Product{o.products}
 		if o.apart {
 			groups = slices.Collect(slices.Chunk(o.products, 1))
 		}
@@ -104,25 +91,18 @@ func runFull(args []string, stdout, stderr io.Writer) error {
 	return out.Write(report.ThisMachine(), results, &table)
 }
 
-func addFullRows(t *report.Table, shape string, products []product, results []fullResult) {
+func addFullRows(t *report.Table, shape string, products []servers.Product, results []fullResult) {
 	for i, p := range products {
 		r := &results[i]
-		median := func(of func(turn int) float64) float64 {
-			values := make([]float64, len(r.Turns))
-			for turn := range values {
-				values[turn] = of(turn)
-			}
+		row := shape + ": " + p.Name
+		ratios := report.Ratios(report.Each(results[0].Turns, cpuOf), report.Each(r.Turns, cpuOf))
 
-			return report.Median(values)
-		}
-
-		row := shape + ": " + p.name
-		t.Set(row, "CPU, µs", "%.0f", median(func(turn int) float64 { return r.Turns[turn].CPU }))
-		t.Set(row, "ring-cache over it", "%.2f", median(func(turn int) float64 { return results[0].Turns[turn].CPU / r.Turns[turn].CPU }))
-		t.Set(row, "switches", "%.2f", median(func(turn int) float64 { return r.Turns[turn].Switches }))
-		t.Set(row, "p99, ms", "%.1f", median(func(turn int) float64 { return r.Turns[turn].P99 / 1000 }))
-		t.Set(row, "hits, %", "%.1f", median(func(turn int) float64 { return 100 * r.Turns[turn].HitRatio }))
-		t.Set(row, "resident, MiB", "%d", r.Resident/machines>>20)
+		t.Set(row, "CPU, µs", "%.0f", median(r.Turns, cpuOf))
+		t.Set(row, "ring-cache over it", "%.2f", report.Median(ratios))
+		t.Set(row, "switches", "%.2f", median(r.Turns, func(c cost) float64 { return c.Switches }))
+		t.Set(row, "p99, ms", "%.1f", median(r.Turns, func(c cost) float64 { return c.P99 / 1000 }))
+		t.Set(row, "hits, %", "%.1f", median(r.Turns, func(c cost) float64 { return 100 * c.HitRatio }))
+		t.Set(row, "resident, MiB", "%d", r.Resident/fullMachines>>20)
 		t.Set(row, "idle, ms/s", "%.1f", r.Idle)
 		if r.Loads > 0 {
 			t.Set(row, "loads after a crash", "%d", r.Loads)
@@ -130,28 +110,26 @@ func addFullRows(t *report.Table, shape string, products []product, results []fu
 	}
 }
 
-// fullCluster is one product under its application.
+// fullCluster is a subject with what was measured of it.
 type fullCluster struct {
-	*cache
-	app    *application
-	done   tally
+	subject
 	result fullResult
 }
 
-func (o fullOptions) start(ctx context.Context, p product, memory int64) (*fullCluster, error) {
-	layout := drill.Layout{Binary: p.binary, Machines: machines, Replicas: 1, Memory: memory, Flags: []string{"--profile", "production"}}
-	if p.valkey {
+func (o fullOptions) start(ctx context.Context, p servers.Product, memory int64) (*fullCluster, error) {
+	layout := machines.Layout{Machines: fullMachines, Replicas: 1, Memory: memory, Flags: []string{"--profile", "production"}}
+	if p.Kind != servers.Ring {
 		layout.Flags = []string{"--cluster-node-timeout", "3000", "--maxmemory-samples", "10"}
 	}
 
-	c, err := p.startLayout(ctx, layout)
+	c, err := p.StartCluster(ctx, layout)
 	if err != nil {
 		return nil, err
 	}
 
 	// There are twice as many rows as fit without any replica.
-	fitting := int(machines * memory / int64(o.rowSize+rowOverhead))
-	owners, err := c.machines.Owners(ctx)
+	fitting := int(fullMachines * memory / int64(o.rowSize+rowOverhead))
+	owners, err := c.Machines.Owners(ctx)
 	app := newApplication(owners, 2*fitting, o.rowSize)
 	if err == nil {
 		err = app.preload(fitting)
@@ -160,21 +138,21 @@ func (o fullOptions) start(ctx context.Context, p product, memory int64) (*fullC
 		_, err = app.readRows(min(fitting, mostWarmReads), rand.New(rand.NewPCG(1, 1)))
 	}
 	if err != nil {
-		c.close()
+		c.Close()
 		return nil, err
 	}
 
-	return &fullCluster{cache: c, app: app}, nil
+	return &fullCluster{subject: subject{Cache: c, app: app}}, nil
 }
 
-func (o fullOptions) measure(ctx context.Context, products []product, memory int64) (results []fullResult, err error) {
+func (o fullOptions) measure(ctx context.Context, products []servers.Product, memory int64) (results []fullResult, err error) {
 	var clusters []*fullCluster
 	for _, p := range products {
 		c, err := o.start(ctx, p, memory)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", p.name, err)
+			return nil, fmt.Errorf("%s: %w", p.Name, err)
 		}
-		defer c.close()
+		defer c.Close()
 		clusters = append(clusters, c)
 	}
 
@@ -201,36 +179,8 @@ func (o fullOptions) measure(ctx context.Context, products []product, memory int
 }
 
 func (o fullOptions) takeTurns(ctx context.Context, c *fullCluster) (err error) {
-	loading, stop := context.WithCancel(ctx)
-	failed := make(chan error)
-	go func() { failed <- c.app.run(loading, o.rate, 2, &c.done) }() // ends with loading
-
-	await.Sleep(ctx, o.warm)
-	c.done.take()
-	before := c.read()
-
-	for range o.turns {
-		await.Sleep(ctx, o.turn)
-		requests, hitRatio, p99 := c.done.take()
-		now := c.read()
-
-		c.result.Turns = append(c.result.Turns, fullCost{HitRatio: hitRatio, cost: cost{
-			CPU:      float64((now.cpu - before.cpu).Microseconds()) / float64(requests),
-			Switches: float64(now.switches-before.switches) / float64(requests),
-			P99:      float64(p99.Microseconds()),
-		}})
-		err = errors.Join(err, now.err)
-		before = now
-	}
-
-	for _, pid := range c.pids {
-		resident, failure := servers.Resident(pid)
-		c.result.Resident += resident
-		err = errors.Join(err, failure)
-	}
-	stop()
-
-	return errors.Join(err, <-failed)
+	c.result.Turns, c.result.Resident, err = c.underLoad(ctx, pace{rate: o.rate, seed: 2, warm: o.warm, turn: o.turn, turns: o.turns})
+	return err
 }
 
 // rest measures a turn without requests.
@@ -240,7 +190,7 @@ func (c *fullCluster) rest(ctx context.Context, turn time.Duration) error {
 	await.Sleep(ctx, turn)
 	after := c.read()
 
-	c.result.Idle = (after.cpu - before.cpu).Seconds() * 1000 / after.at.Sub(before.at).Seconds()
+	c.result.Idle = (after.CPU - before.CPU).Seconds() * 1000 / after.at.Sub(before.at).Seconds()
 
 	return errors.Join(before.err, after.err)
 }
@@ -255,13 +205,13 @@ func (o fullOptions) crashAfterShift(ctx context.Context, c *fullCluster) (err e
 		return err
 	}
 
-	c.machines.Kill(0)
-	if err := c.machines.AwaitOwner(ctx, 0, false, time.Minute); err != nil {
+	c.Machines.Kill(0)
+	if err := c.Machines.AwaitOwner(ctx, 0, false, time.Minute); err != nil {
 		return err
 	}
 	await.Sleep(ctx, 3*time.Second) // every survivor has taken its share over by then
 
-	if c.app.owners, err = c.machines.Owners(ctx); err != nil {
+	if c.app.owners, err = c.Machines.Owners(ctx); err != nil {
 		return err
 	}
 	c.result.Loads, err = c.app.readRows(readsAfterCrash, rand.New(rand.NewPCG(4, 4)))

@@ -6,22 +6,24 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
-	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 // load is one row of the tables.
 type load struct {
 	name            string
 	nodes, replicas int
-	rate            float64 // requests a second, to all nodes together
+	rate            int     // requests a second, to all nodes together
 	writes          float64 // their share of SET; the others are GET
-	size            int     // bytes of a value
+	size            int     // average bytes of a value
 }
 
 var loads = []load{
@@ -35,7 +37,7 @@ var loads = []load{
 }
 
 type options struct {
-	products []product // ring-cache, Valkey, and other builds of ring-cache
+	products []servers.Product // ring-cache, Valkey, and other builds of ring-cache
 	turn     time.Duration
 	turns    int
 }
@@ -47,25 +49,19 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return runFull(args[1:], stdout, stderr)
 	}
 
-	o := options{products: []product{{name: "ring-cache"}, {name: "Valkey", valkey: true}}}
+	var o options
 	out := report.Output{W: stdout}
-	var others []product
 	var only *regexp.Regexp
 
 	f := out.Flags("calm", stderr)
-	f.StringVar(&o.products[0].binary, "ringcache", "../bin/ringcache", "the program to measure")
-	f.StringVar(&o.products[1].binary, "valkey", "valkey-server", "its peer")
-	f.Func("before", "another build of ring-cache, to be compared too; may be repeated", func(path string) error {
-		others = append(others, product{name: filepath.Base(path), binary: path})
-		return nil
-	})
+	products := productFlags(f)
 	f.DurationVar(&o.turn, "turn", time.Second, "how long one product is measured at a time; whole seconds include all periodic work")
 	report.Var(f, &o.turns, "turns", "5", "turns of each product under each load", report.AtLeast(1))
 	report.Var(f, &only, "only", "", "a regular expression for the names of the loads", regexp.Compile)
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	o.products = append(o.products, others...)
+	o.products = products()
 
 	t := newTables(o)
 	results := map[string][][]cost{}
@@ -86,4 +82,18 @@ func run(args []string, stdout, stderr io.Writer) error {
 	}
 
 	return out.Write(report.ThisMachine(), results, &t.cpu, &t.latency)
+}
+
+// productFlags returns a function for after the parsing. It lists ring-cache, Valkey and the other builds.
+func productFlags(f *flag.FlagSet) func() []servers.Product {
+	both := []servers.Product{{}, {Name: "Valkey", Kind: servers.Redis}}
+	var others []servers.Product
+
+	servers.OwnFlag(f, &both[0])
+	f.StringVar(&both[1].Binary, "valkey", "valkey-server", `its peer; "" leaves it out`)
+	servers.BeforeFlag(f, &others)
+
+	return func() []servers.Product {
+		return slices.DeleteFunc(slices.Concat(both, others), func(p servers.Product) bool { return p.Binary == "" })
+	}
 }

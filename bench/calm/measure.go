@@ -4,18 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/lab/fleet"
+	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
+	"github.com/ringcache/ringcache/internal/testkit/procstat"
 )
 
 const (
-	keys = 20_000
+	plainRows = 20_000
+	// roomyMiB is the memory of each machine. No load fills it.
+	roomyMiB = 512
 	// warmup begins each turn. Its connections are new, while those of an application's pool are not.
 	warmup = 600 * time.Millisecond
-	// tail keeps the load running until the second reading, which comes with a report of progress.
-	tail = 200 * time.Millisecond
 )
 
 // cost is that of a request in one turn, for all servers of a cache together.
@@ -24,98 +31,127 @@ type cost struct {
 	Switches float64 `json:"switches"`
 	P50      float64 `json:"p50_microseconds"`
 	P99      float64 `json:"p99_microseconds"`
+	HitRatio float64 `json:"hit_ratio"`
+}
+
+func cpuOf(c cost) float64 { return c.CPU }
+
+// subject is one product under its application.
+type subject struct {
+	*servers.Cache
+	app  *application
+	done tally
 }
 
 // measure returns the turns of each product.
 func (o options) measure(ctx context.Context, l load) ([][]cost, error) {
-	var caches []*cache
+	var subjects []*subject
 	for _, p := range o.products {
-		c, err := p.start(ctx, l)
+		s, err := l.start(ctx, p)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", p.name, err)
+			return nil, fmt.Errorf("%s: %w", p.Name, err)
 		}
-		defer c.close()
-
-		fill := c.traffic(l, o.turn)
-		fill.Preload = true
-		if _, err := workload.Load(ctx, fill); err != nil {
-			return nil, fmt.Errorf("%s: %w", p.name, err)
-		}
-		caches = append(caches, c)
+		defer s.Close()
+		subjects = append(subjects, s)
 	}
 
-	costs := make([][]cost, len(caches))
-	for turn := range o.turns {
-		for i := range caches {
-			if turn%2 == 1 { // so that none is always first
-				i = len(caches) - 1 - i
-			}
-
-			spent, err := caches[i].turn(ctx, l, o.turn)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", o.products[i].name, err)
-			}
-			costs[i] = append(costs[i], spent)
+	costs := make([][]cost, len(subjects))
+	for round, i := range report.Turns(o.turns, len(subjects)) {
+		turns, _, err := subjects[i].underLoad(ctx, pace{rate: l.rate, seed: uint64(round), warm: warmup, turn: o.turn, turns: 1})
+		if err == nil && turns[0].HitRatio < 1 {
+			err = errors.New("stored rows were missing")
 		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", o.products[i].Name, err)
+		}
+		costs[i] = append(costs[i], turns...)
 	}
 
 	return costs, nil
 }
 
-func (c *cache) traffic(l load, span time.Duration) workload.LoadOptions {
-	return workload.LoadOptions{Seeds: c.addrs, Rate: l.rate, Reads: 1 - l.writes, Keys: keys, Theta: 0.9, MinValue: l.size,
-		Warmup: warmup, Duration: span}
+// start returns when all rows are stored.
+func (l load) start(ctx context.Context, p servers.Product) (s *subject, err error) {
+	s = new(subject)
+	layout := machines.Layout{Machines: l.nodes, Replicas: l.replicas, Memory: roomyMiB << 20}
+	if p.Kind == servers.Ring {
+		layout.Flags = []string{"--after-crash", "keep"}
+	}
+
+	if l.nodes > 1 {
+		s.Cache, err = p.StartCluster(ctx, layout)
+	} else {
+		s.Cache, err = p.Start(servers.Options{Single: true, MemoryMiB: roomyMiB})
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	owners, err := s.owners(ctx)
+	s.app = newApplication(owners, plainRows, l.size)
+	s.app.request = func(w *worker, r *rand.Rand) (read, missed bool) { return w.getOrSet(r, l.writes) }
+	if err == nil {
+		err = s.app.preload(plainRows)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+
+	return s, nil
 }
 
-// turn reads the servers' counters twice while the load runs.
-func (c *cache) turn(ctx context.Context, l load, span time.Duration) (cost, error) {
-	var readings []reading
-	traffic := c.traffic(l, span+tail)
-	traffic.Progress = func(_ string, millis, _ int) {
-		due := warmup + time.Duration(len(readings))*span
-		if int64(millis) >= due.Milliseconds() {
-			readings = append(readings, c.read())
-		}
+func (s *subject) owners(ctx context.Context) (fleet.SlotTable, error) {
+	if s.Machines == nil {
+		return slices.Repeat([]string{s.Addr}, ring.Slots), nil
 	}
 
-	r, err := workload.Load(ctx, traffic)
-	switch {
-	case err != nil:
-		return cost{}, err
-	case r.Errors+r.Misses+r.Unanswered > 0:
-		return cost{}, fmt.Errorf("%d misses, %d requests without an answer, %d errors %s", r.Misses, r.Unanswered, r.Errors, r.FirstError)
-	case len(readings) < 2:
-		return cost{}, errors.New("the load ended before it was measured; it needs a quiet machine")
+	return s.Machines.Owners(ctx)
+}
+
+// pace is one stretch of load without a pause.
+type pace struct {
+	rate       int // requests a second
+	seed       uint64
+	warm, turn time.Duration
+	turns      int
+}
+
+// underLoad returns the cost in each turn, and the resident bytes at the end of the last.
+func (s *subject) underLoad(ctx context.Context, p pace) (turns []cost, resident int64, err error) {
+	loading, stop := context.WithCancel(ctx)
+	failed := make(chan error)
+	go func() { failed <- s.app.run(loading, p.rate, p.seed, &s.done) }() // ends with loading
+
+	await.Sleep(ctx, p.warm)
+	s.done.take()
+	before := s.read()
+
+	for range p.turns {
+		await.Sleep(ctx, p.turn)
+		requests, c := s.done.take()
+		now := s.read()
+
+		c.CPU = float64((now.CPU - before.CPU).Microseconds()) / float64(max(requests, 1))
+		c.Switches = float64(now.switches-before.switches) / float64(max(requests, 1))
+		turns = append(turns, c)
+		err = errors.Join(err, before.err, now.err)
+		before = now
 	}
+	stop()
 
-	first := readings[0]
-	last := readings[1]
-	requests := r.All.Rate * last.at.Sub(first.at).Seconds()
-
-	return cost{
-		CPU:      float64((last.cpu - first.cpu).Microseconds()) / requests,
-		Switches: float64(last.switches-first.switches) / requests,
-		P50:      r.All.P50,
-		P99:      r.All.P99,
-	}, errors.Join(first.err, last.err)
+	return turns, before.Resident, errors.Join(err, <-failed)
 }
 
 // reading is what the servers have used since their start.
 type reading struct {
+	procstat.Usage
 	at       time.Time
-	cpu      time.Duration
 	switches int64
 	err      error
 }
 
-func (c *cache) read() reading {
-	r := reading{at: time.Now()}
-	for _, pid := range c.pids {
-		cpu, switches, err := servers.Scheduled(pid)
-		r.cpu += cpu
-		r.switches += switches
-		r.err = errors.Join(r.err, err)
-	}
-
-	return r
+func (s *subject) read() reading {
+	usage, err := s.Usage()
+	return reading{Usage: usage, at: time.Now(), switches: procstat.Switches(s.PIDs()...), err: err}
 }

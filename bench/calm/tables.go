@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 type tables struct{ cpu, latency report.Table }
@@ -13,32 +14,25 @@ func newTables(o options) *tables {
 
 	return &tables{
 		cpu:     report.Table{Name: "calm", Title: title, Head: []string{"load"}},
-		latency: report.Table{Name: "calm-latency", Title: "Latency in µs", Head: []string{"load"}},
+		latency: report.Table{Title: "Latency in µs", Head: []string{"load"}},
 	}
 }
 
 // add makes a row from the turns of each product.
-func (t *tables) add(row string, products []product, costs [][]cost) {
-	own := costs[0]
-	median := func(of func(turn int) float64) float64 {
-		values := make([]float64, len(own))
-		for turn := range values {
-			values[turn] = of(turn)
-		}
-
-		return report.Median(values)
-	}
-
-	t.cpu.Set(row, "µs", "%.1f", median(func(turn int) float64 { return own[turn].CPU }))
-
-	// The machine's speed drifts, so only neighbouring turns are compared.
+func (t *tables) add(row string, products []servers.Product, costs [][]cost) {
+	own := report.Each(costs[0], cpuOf)
+	t.cpu.Set(row, "µs", "%.1f", report.Median(own))
 	for i := 1; i < len(products); i++ {
-		t.cpu.Set(row, "over "+products[i].name, "%.2f", median(func(turn int) float64 { return own[turn].CPU / costs[i][turn].CPU }))
+		t.cpu.Set(row, "over "+products[i].Name, "%.2f", report.Median(report.Ratios(own, report.Each(costs[i], cpuOf))))
 	}
 
 	for i, p := range products {
-		t.cpu.Set(row, "switches, "+p.name, "%.2f", median(func(turn int) float64 { return costs[i][turn].Switches }))
-		t.latency.Set(row, "p50, "+p.name, "%.0f", median(func(turn int) float64 { return costs[i][turn].P50 }))
-		t.latency.Set(row, "p99, "+p.name, "%.0f", median(func(turn int) float64 { return costs[i][turn].P99 }))
+		t.cpu.Set(row, "switches, "+p.Name, "%.2f", median(costs[i], func(c cost) float64 { return c.Switches }))
+		t.latency.Set(row, "p50, "+p.Name, "%.0f", median(costs[i], func(c cost) float64 { return c.P50 }))
+		t.latency.Set(row, "p99, "+p.Name, "%.0f", median(costs[i], func(c cost) float64 { return c.P99 }))
 	}
+}
+
+func median(turns []cost, figure func(cost) float64) float64 {
+	return report.Median(report.Each(turns, figure))
 }

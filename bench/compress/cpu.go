@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 const (
@@ -18,9 +19,9 @@ const (
 )
 
 // cpu compares the processor time of a request without a rule and with one.
-func (b *bench) cpu(t *result) (failures error) {
+func (b *bench) cpu(t *report.Table) (failures error) {
 	t.Title = fmt.Sprintf("The server's CPU time per request in µs, with %d MiB and %d connections", b.mib, connections)
-	t.Corner = "requests"
+	t.Head = []string{"requests"}
 	pair := func(measure func(...*server)) {
 		failures = errors.Join(failures, b.with(measure, plain(b.ringcache), ruled(b.ringcache)))
 	}
@@ -43,11 +44,11 @@ func (b *bench) cpu(t *result) (failures error) {
 }
 
 // noiseLike returns incompressible values. They are so many that a sample has none of them eight times.
-func noiseLike(set workload.RecordSet) workload.RecordSet {
-	noise := workload.RecordSet{Name: "random bytes"}
+func noiseLike(set dataset.RecordSet) dataset.RecordSet {
+	noise := dataset.RecordSet{Name: "random bytes"}
 	random := rand.NewChaCha8([32]byte{})
 	for i := range 20_000 {
-		value := make([]byte, len(workload.PickRecord(set.Measured, i)))
+		value := make([]byte, len(dataset.PickRecord(set.Measured, i)))
 		_, _ = random.Read(value)
 		noise.Measured = append(noise.Measured, value)
 	}
@@ -55,7 +56,7 @@ func noiseLike(set workload.RecordSet) workload.RecordSet {
 }
 
 // readsAndWrites measures as many GETs as SETs, on keys that would take so many times the memory.
-func (b *bench) readsAndWrites(t *result, name string, set workload.RecordSet, memories float64) func(...*server) {
+func (b *bench) readsAndWrites(t *report.Table, name string, set dataset.RecordSet, memories float64) func(...*server) {
 	return func(pair ...*server) {
 		keys := int(memories*float64(b.fitting(set))) + 1
 		for _, s := range pair {
@@ -68,14 +69,14 @@ func (b *bench) readsAndWrites(t *result, name string, set workload.RecordSet, m
 			if rand.IntN(2) == 0 {
 				c.queue("GET", number)
 			} else {
-				c.queueSet(number, workload.PickRecord(set.Measured, number))
+				c.queueSet(number, dataset.PickRecord(set.Measured, number))
 			}
 		})
 	}
 }
 
 // reads measures hits on full nodes.
-func (b *bench) reads(t *result, set workload.RecordSet) func(...*server) {
+func (b *bench) reads(t *report.Table, set dataset.RecordSet) func(...*server) {
 	return func(pair ...*server) {
 		present := map[*server][]int{}
 		for _, s := range pair {
@@ -86,7 +87,7 @@ func (b *bench) reads(t *result, set workload.RecordSet) func(...*server) {
 					s.queue("GET", first+i)
 				}
 				for i := range batch {
-					if s.hit(workload.PickRecord(set.Measured, first+i)) {
+					if s.hit(dataset.PickRecord(set.Measured, first+i)) {
 						present[s] = append(present[s], first+i)
 					}
 				}
@@ -97,17 +98,17 @@ func (b *bench) reads(t *result, set workload.RecordSet) func(...*server) {
 		for _, depth := range []int{1, 16} {
 			name := fmt.Sprintf("GET: %s, pipeline of %d", set.Name, depth)
 			b.compare(t, name, pair, depth, func(s *server, c *conn) { c.queue("GET", present[s][rand.IntN(len(present[s]))]) })
-			t.Add(name, "entries compressed, %", 0, float64(share))
+			t.Set(name, "entries compressed, %", "%.0f", float64(share))
 		}
 	}
 }
 
 // compare adds a row for the requests that queue makes.
-func (b *bench) compare(t *result, name string, pair []*server, depth int, queue func(*server, *conn)) {
+func (b *bench) compare(t *report.Table, name string, pair []*server, depth int, queue func(*server, *conn)) {
 	var conns [2][]*conn
 	for side, s := range pair {
 		for range connections {
-			c := dial(s.process.Addr)
+			c := dial(s.cache.Addr)
 			s.Fail(c.Err)
 			if s.Err != nil {
 				return
@@ -135,7 +136,7 @@ func (b *bench) compare(t *result, name string, pair []*server, depth int, queue
 
 	for side, column := range []string{"without a rule", "with"} {
 		used[side] += pair[side].cpuTime().Seconds()
-		t.Add(name, column, 2, 1e6*used[side]/float64(turns*rounds*connections*depth))
+		t.Set(name, column, "%.2f", 1e6*used[side]/float64(turns*rounds*connections*depth))
 	}
-	t.Add(name, "times", 2, used[1]/used[0])
+	t.Set(name, "times", "%.2f", used[1]/used[0])
 }

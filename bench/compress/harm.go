@@ -6,28 +6,30 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 // hardLoad is an application that a rule has trouble with. It reads at full speed, and stores what it misses.
 type hardLoad struct {
 	name   string
-	shapes []workload.RecordSet // each is what the application stores for a time
-	writes int                  // of a batch's requests, so many store without a read
+	shapes []dataset.RecordSet // each is what the application stores for a time
+	writes int                 // of a batch's requests, so many store without a read
 }
 
 // harm runs the same requests without a rule and with one. The node trains on what it happens to
 // hold, since retraining is what is tried, so these rows are no measure of the gain.
-func (b *bench) harm(t *result) (failures error) {
+func (b *bench) harm(t *report.Table) (failures error) {
 	t.Title = fmt.Sprintf("Hard loads at full speed on %d MiB. The p99 is that of single GETs beside the load", b.mib)
-	t.Corner = "load"
+	t.Head = []string{"load"}
 	noise := noiseLike(b.rows)
 
 	for _, load := range []hardLoad{
-		{name: "incompressible values", shapes: []workload.RecordSet{noise}},
-		{name: "values change shape", shapes: []workload.RecordSet{b.rows, b.setNear(350), noise, b.setNear(550)}},
-		{name: "three writes for each read", shapes: []workload.RecordSet{b.rows}, writes: batch * 3 / 4},
+		{name: "incompressible values", shapes: []dataset.RecordSet{noise}},
+		{name: "values change shape", shapes: []dataset.RecordSet{b.rows, b.setNear(350), noise, b.setNear(550)}},
+		{name: "three writes for each read", shapes: []dataset.RecordSet{b.rows}, writes: batch * 3 / 4},
 	} {
 		failures = errors.Join(failures,
 			b.with(func(s ...*server) { b.endure(t, load.name+", without a rule", s[0], load) }, plain(b.ringcache)),
@@ -36,11 +38,11 @@ func (b *bench) harm(t *result) (failures error) {
 	return failures
 }
 
-func (b *bench) endure(t *result, row string, s *server, load hardLoad) {
+func (b *bench) endure(t *report.Table, row string, s *server, load hardLoad) {
 	keys := 10 * b.fitting(b.rows)
 	zipf, err := workload.NewZipf(1, keys, 0.9)
 	s.Fail(err)
-	probe := dial(s.process.Addr)
+	probe := dial(s.cache.Addr)
 	s.Fail(probe.Err)
 	if s.Err != nil {
 		return
@@ -69,9 +71,9 @@ func (b *bench) endure(t *result, row string, s *server, load hardLoad) {
 	stop()
 	s.Fail(probe.Err)
 
-	t.Add(row, "hit ratio, %", 1, 100*float64(hits)/float64(batches*(batch-load.writes)))
-	t.Add(row, "CPU per request, µs", 1, 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
-	t.Add(row, "p99, ms", 2, 1e3*waits.Quantile(0.99).Seconds())
+	t.Set(row, "hit ratio, %", "%.1f", 100*float64(hits)/float64(batches*(batch-load.writes)))
+	t.Set(row, "CPU per request, µs", "%.1f", 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
+	t.Set(row, "p99, ms", "%.2f", 1e3*waits.Quantile(0.99).Seconds())
 }
 
 // application is a hardLoad at work.
@@ -83,7 +85,7 @@ type application struct {
 }
 
 func (a *application) valueOf(number int) []byte {
-	return workload.PickRecord(a.shapes[a.shapeOf[number]].Measured, number)
+	return dataset.PickRecord(a.shapes[a.shapeOf[number]].Measured, number)
 }
 
 func (a *application) serveBatch(shape int) (hits int) {

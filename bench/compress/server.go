@@ -13,8 +13,7 @@ import (
 
 	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
-	"github.com/ringcache/ringcache/internal/lab/proc"
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 const (
@@ -25,21 +24,20 @@ const (
 
 // product is a server and its flags.
 type product struct {
-	binary, flags string
+	servers.Product
+	flags []string
 }
 
-func plain(binary string) product {
-	return product{binary, "serve --addr 127.0.0.1:{port} --max-memory {mb}mb --log-level error"}
-}
+func plain(binary string) product { return product{Product: servers.Product{Binary: binary}} }
 
 func ruled(binary string) product {
-	return product{binary, plain(binary).flags + " --compress product:*"}
+	return product{servers.Product{Binary: binary}, []string{"--compress", "product:*"}}
 }
 
 // server is a process with a connection to it, which keeps the first error of any method.
 type server struct {
 	*conn
-	process   *proc.Process
+	cache     *servers.Cache
 	ruled     bool
 	memcached bool
 	written   int // the keys below this number were stored
@@ -51,18 +49,13 @@ type server struct {
 func (b *bench) with(measure func(...*server), products ...product) (err error) {
 	var started []*server
 	for _, p := range products {
-		flags := servers.Replace(servers.Split(p.flags), "{mb}", strconv.Itoa(b.mib))
-		s := &server{ruled: slices.Contains(flags, "--compress"), memcached: p.binary == b.memcached}
-		command := append([]string{p.binary}, flags...)
-		if b.core != "" {
-			command = append([]string{"taskset", "-c", b.core}, command...)
-		}
-		if s.process, err = servers.Start(command...); err != nil {
+		s := &server{ruled: slices.Contains(p.flags, "--compress"), memcached: p.Kind == servers.Memcached}
+		if s.cache, err = p.Start(servers.Options{MemoryMiB: b.mib, Core: b.core, Flags: p.flags}); err != nil {
 			return err
 		}
-		defer s.process.Kill()
+		defer s.cache.Close()
 
-		s.conn = dial(s.process.Addr)
+		s.conn = dial(s.cache.Addr)
 		defer s.Close()
 		s.settle()
 		started = append(started, s)
@@ -100,16 +93,16 @@ func (s *server) count() (entries int) {
 }
 
 func (s *server) cpuTime() time.Duration {
-	used, err := servers.CPUTime(s.process.PID())
+	usage, err := s.cache.Usage()
 	s.Fail(err)
-	return used
+	return usage.CPU
 }
 
 // add stores records under new keys.
 func (s *server) add(records [][]byte, count int) {
 	for ; count > 0 && s.Err == nil; count -= batch {
 		for range min(count, batch) {
-			value := workload.PickRecord(records, s.written)
+			value := dataset.PickRecord(records, s.written)
 			if s.memcached {
 				s.Out = fmt.Appendf(s.Out, "set %s 0 0 %d\r\n%s\r\n", keyOf(s.written), len(value), value)
 			} else {
@@ -133,7 +126,7 @@ func (s *server) settle() {
 	began := time.Now()
 	for idle := 0; idle < 3 && time.Since(began) < 5*time.Second; idle++ {
 		time.Sleep(time.Millisecond)
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", s.process.PID()))
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", s.cache.Process.PID()))
 		if slices.ContainsFunc(threads, runnable) {
 			idle = -1
 		}
@@ -142,7 +135,7 @@ func (s *server) settle() {
 
 // train gives a node with a rule its dictionary. It then deletes all but a few entries, because a
 // dictionary goes with its last one.
-func (b *bench) train(s *server, set workload.RecordSet) {
+func (b *bench) train(s *server, set dataset.RecordSet) {
 	const firstKey = 1 << 30 // beyond those that are measured
 	if !s.ruled {
 		return
@@ -167,8 +160,8 @@ func (b *bench) train(s *server, set workload.RecordSet) {
 }
 
 // fill stores records until half a memory's worth adds less than 1 % to the entries. It pauses for
-// the compressor, which steadyWrites and harm do not.
-func (b *bench) fill(s *server, set workload.RecordSet) {
+// the compressor, which harm does not.
+func (b *bench) fill(s *server, set dataset.RecordSet) {
 	b.train(s, set)
 
 	for before := -1; s.Err == nil && s.count() > before+before/100; {

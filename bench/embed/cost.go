@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/testkit/procstat"
 )
 
 const (
@@ -31,8 +31,8 @@ func (m *meter) must(n int, err error) float64 {
 // cpu is in microseconds.
 func (m *meter) cpu() (sum float64) {
 	for _, in := range m.instances() {
-		used, err := servers.CPUTime(in.process.Pid)
-		sum += m.must(int(used.Microseconds()), err)
+		usage, err := procstat.Read(in.process.Pid)
+		sum += m.must(int(usage.CPU.Microseconds()), err)
 	}
 	return sum
 }
@@ -41,8 +41,8 @@ func (m *meter) cpu() (sum float64) {
 func (m *meter) resident() (sum float64) {
 	m.must(m.askAll(m.instances(), "/collect"))
 	for _, in := range m.instances() {
-		bytes, err := servers.Resident(in.process.Pid)
-		sum += m.must(int(bytes), err)
+		usage, err := procstat.Read(in.process.Pid)
+		sum += m.must(int(usage.Resident), err)
 	}
 	return sum
 }

@@ -4,22 +4,19 @@
 // step; the worst of several item counts is the result, so that a table that has
 // just doubled counts.
 //
-// It starts redis-server, valkey-server and memcached when they are in PATH, ring-cache
-// built from this checkout, and any other server that is named.
+//	go run ./memory -peer valkey-server -peer memcached
 package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 // shape is the size of a key and a value.
@@ -46,7 +43,8 @@ func main() { report.Main("memory", run) }
 
 func run(args []string, stdout, stderr io.Writer) (err error) {
 	o := options{out: report.Output{W: stdout}}
-	var extra []server
+	var own servers.Product
+	var others []servers.Product
 	f := o.out.Flags("memory", stderr)
 	report.Var(f, &o.shapes, "shapes", "16+16,24+64,40+270", "comma-separated key+value sizes in bytes", report.List(parseShape))
 	from := f.Int("from", 1_000_000, "smallest number of items")
@@ -54,43 +52,19 @@ func run(args []string, stdout, stderr io.Writer) (err error) {
 	steps := f.Int("steps", 8, "numbers of items between -from and -to")
 	report.Var(f, &o.ttls, "ttl", "0s,1h", "comma-separated TTLs; 0s is none", report.List(parseTTL))
 	report.Var(f, &o.processes, "processes", "1", "fresh processes for each cell; it then shows the best and the worst", report.AtLeast(1))
-	only := f.String("servers", "ring-cache,redis,valkey,memcached", "which of the known servers to start")
-	binary := f.String("ringcache", "", "ring-cache binary (default: built from this checkout)")
+	servers.OwnFlag(f, &own)
+	servers.BeforeFlag(f, &others)
+	servers.PeerFlag(f, &others)
 	f.IntVar(&o.limit, "limit", 8192, "memory limit of the servers in MiB; must be above what the items need")
 	f.IntVar(&o.smallest, "smallest", 1, "limit in MiB with which the empty server is started")
 	f.DurationVar(&o.settle, "settle", 8*time.Second, "how long to wait at most until resident memory stands still")
-	f.Func("server", "another server, name=path,arg,arg...; {port} and {mb} in the arguments stand for port and limit; name:memcached for that protocol (repeatable)",
-		func(s string) error {
-			srv, err := parseServer(s)
-			extra = append(extra, srv)
-			return err
-		})
 	if err := f.Parse(args); err != nil {
 		return err
 	}
 	if o.counts, err = spread(*from, *to, *steps); err != nil {
 		return err
 	}
-	if *binary == "" && strings.Contains(*only, "ring-cache") {
-		dir, err := os.MkdirTemp("", "ringcache-bench")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(dir)
-		*binary = filepath.Join(dir, "ringcache")
-		if err := build(*binary); err != nil {
-			return err
-		}
-	}
-	servers, err := known(*only, *binary, stderr)
-	if err != nil {
-		return err
-	}
-	servers = append(servers, extra...)
-	if len(servers) == 0 {
-		return errors.New("no server to measure: install redis-server or memcached, or name one with -server")
-	}
-	results, err := measure(o, servers)
+	results, err := measure(o, append([]servers.Product{own}, others...))
 	if err != nil {
 		return err
 	}

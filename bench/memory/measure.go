@@ -23,16 +23,16 @@ type result struct {
 const emptyProcesses = 7
 
 // measure fills every server with every shape and TTL.
-func measure(o options, servers []server) ([]result, error) {
-	bar := report.NewProgress(len(servers) * len(o.shapes) * len(o.ttls) * len(o.counts) * o.processes)
+func measure(o options, products []servers.Product) ([]result, error) {
+	bar := report.NewProgress(len(products) * len(o.shapes) * len(o.ttls) * len(o.counts) * o.processes)
 	defer bar.End()
 	var results []result
-	for _, s := range servers {
+	for _, s := range products {
 		empties := make([]int64, min(o.processes, emptyProcesses))
 		for i := range empties {
 			var err error
-			if empties[i], err = emptyRSS(s, max(o.smallest, s.least), o.settle); err != nil {
-				return nil, fmt.Errorf("%s, empty: %w", s.name, err)
+			if empties[i], err = emptyRSS(s, o.smallest, o.settle); err != nil {
+				return nil, fmt.Errorf("%s, empty: %w", s.Name, err)
 			}
 		}
 		empty := report.Median(empties)
@@ -41,7 +41,7 @@ func measure(o options, servers []server) ([]result, error) {
 				for range o.processes {
 					rows, err := fill(o, s, sh, ttl, empty, bar)
 					if err != nil {
-						return nil, fmt.Errorf("%s with %s: %w", s.name, sh, err)
+						return nil, fmt.Errorf("%s with %s: %w", s.Name, sh, err)
 					}
 					results = append(results, rows...)
 				}
@@ -52,17 +52,17 @@ func measure(o options, servers []server) ([]result, error) {
 }
 
 // emptyRSS starts the server with the smallest limit and no items.
-func emptyRSS(s server, mib int, settle time.Duration) (int64, error) {
+func emptyRSS(s servers.Product, mib int, settle time.Duration) (int64, error) {
 	p, err := start(s, mib)
 	if err != nil {
 		return 0, err
 	}
 	defer p.stop()
-	return settledRSS(p.PID(), settle)
+	return settledRSS(p, settle)
 }
 
 // fill measures one server at every count of items.
-func fill(o options, s server, sh shape, ttl time.Duration, empty int64, bar *report.Progress) ([]result, error) {
+func fill(o options, s servers.Product, sh shape, ttl time.Duration, empty int64, bar *report.Progress) ([]result, error) {
 	p, err := start(s, o.limit)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func fill(o options, s server, sh shape, ttl time.Duration, empty int64, bar *re
 	var rows []result
 	stored := 0
 	for _, count := range o.counts {
-		bar.Step(fmt.Sprintf("%s %s ttl %v, %d items", s.name, sh, ttl, count))
+		bar.Step(fmt.Sprintf("%s %s ttl %v, %d items", s.Name, sh, ttl, count))
 		if err := p.load(stored, count, sh, ttl); err != nil {
 			return nil, err
 		}
@@ -83,12 +83,12 @@ func fill(o options, s server, sh shape, ttl time.Duration, empty int64, bar *re
 		if items != count {
 			return nil, fmt.Errorf("holds %d items after %d were stored; is the limit of %d MiB too small?", items, count, o.limit)
 		}
-		rss, err := settledRSS(p.PID(), o.settle)
+		rss, err := settledRSS(p, o.settle)
 		if err != nil {
 			return nil, err
 		}
 		rows = append(rows, result{
-			Server: s.name, Shape: sh, TTL: ttl.Seconds(), Items: items, RSS: rss, Empty: empty,
+			Server: s.Name, Shape: sh, TTL: ttl.Seconds(), Items: items, RSS: rss, Empty: empty,
 			Overhead: float64(rss-empty)/float64(items) - float64(sh.Key+sh.Value),
 		})
 	}
@@ -108,13 +108,14 @@ const (
 
 // settledRSS reads the resident memory of a process until it stands still, or
 // for the given time.
-func settledRSS(pid int, most time.Duration) (int64, error) {
+func settledRSS(p *process, most time.Duration) (int64, error) {
 	last, same := int64(-1), 0
 	for deadline := time.Now().Add(most); ; time.Sleep(settleEvery) {
-		rss, err := servers.Resident(pid)
+		usage, err := p.Usage()
 		if err != nil {
 			return 0, err
 		}
+		rss := usage.Resident
 		if d := rss - last; d >= -still && d <= still {
 			same++
 		} else {

@@ -10,28 +10,28 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
+func peer(t *testing.T, program string) []servers.Product {
+	p, err := servers.Peer(redistest.Program(t, program))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return []servers.Product{p}
+}
+
 // TestServers fills the servers of this machine with a few items.
 func TestServers(t *testing.T) {
-	for _, name := range []string{"redis", "memcached"} {
+	for _, name := range []string{"redis-server", "memcached"} {
 		t.Run(name, func(t *testing.T) {
-			if name == "redis" {
-				t.Setenv("PATH", redistest.PathWith(t, "redis-server"))
-			}
-			servers, err := known(name, "", io.Discard)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if len(servers) == 0 {
-				t.Skipf("%s is not installed", name)
-			}
 			o := options{shapes: []shape{{16, 16}}, counts: []int{20_000, 50_000}, ttls: []time.Duration{0, time.Hour}, limit: 256, smallest: 1, settle: 1, processes: 1}
 			if name == "memcached" {
 				o.ttls = o.ttls[:1]
 			}
-			results, err := measure(o, servers)
+			results, err := measure(o, peer(t, name))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -51,49 +51,23 @@ func TestServers(t *testing.T) {
 }
 
 func TestTooSmallLimit(t *testing.T) {
-	redistest.Program(t, "memcached")
-	servers, err := known("memcached", "", io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
 	o := options{shapes: []shape{{16, 1000}}, counts: []int{50_000}, ttls: []time.Duration{0}, limit: 2, smallest: 1, settle: 1, processes: 1}
-	if _, err := measure(o, servers); err == nil || !strings.Contains(err.Error(), "holds") {
+	if _, err := measure(o, peer(t, "memcached")); err == nil || !strings.Contains(err.Error(), "holds") {
 		t.Errorf("a server that evicted was measured: %v", err)
 	}
 }
 
 func TestParse(t *testing.T) {
-	s, err := parseServer("valkey=/opt/valkey-server,--port,{port},--maxmemory,{mb}mb")
-	if err != nil || s.name != "valkey" || s.command[0] != "/opt/valkey-server" || len(s.command) != 5 || s.speak != redis {
-		t.Errorf("%+v, %v", s, err)
-	}
-	if s, err := parseServer("x:memcached=mc,-p,{port}"); err != nil || s.name != "x" || s.speak != memcached {
-		t.Errorf("%+v, %v", s, err)
-	}
-	for _, bad := range []string{"", "x", "=y,{port}", "x=", "x=y", "x:http=y,{port}"} {
-		if _, err := parseServer(bad); err == nil {
-			t.Errorf("server %q was accepted", bad)
-		}
-	}
 	if got, err := spread(1000, 2000, 5); err != nil || !slices.Equal(got, []int{1000, 1250, 1500, 1750, 2000}) {
 		t.Errorf("spread = %v, %v", got, err)
 	}
 	if got, err := spread(7, 7, 1); err != nil || !slices.Equal(got, []int{7}) {
 		t.Errorf("spread of one = %v, %v", got, err)
 	}
-	for _, args := range [][]string{{"-shapes", "1+1"}, {"-shapes", "x"}, {"-from", "0"}, {"-ttl", "1s"}, {"-ttl", "x"}, {"-o", "xml"}, {"-servers", "best"}, {"-servers", ""}} {
+	for _, args := range [][]string{{"-shapes", "1+1"}, {"-shapes", "x"}, {"-from", "0"}, {"-ttl", "1s"}, {"-ttl", "x"}, {"-o", "xml"}, {"-peer", "./missing"}} {
 		if err := run(args, io.Discard, io.Discard); err == nil {
 			t.Errorf("%v was accepted", args)
 		}
-	}
-}
-
-func TestAbsentServer(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
-	var said bytes.Buffer
-	err := run([]string{"-servers", "redis,memcached"}, io.Discard, &said)
-	if err == nil || !strings.Contains(said.String(), "redis-server is not in PATH") {
-		t.Errorf("%v, and said %q", err, said.String())
 	}
 }
 

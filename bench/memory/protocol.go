@@ -2,32 +2,30 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-const (
-	ioTimeout = 30 * time.Second
-	batch     = 500 // writes that are sent before their replies are read
-)
+const batch = 500 // writes that are sent before their replies are read
 
 // protocol says how to store an item and how to ask for the number of items.
 type protocol struct {
 	set    func(dst []byte, it *item, ttl time.Duration) []byte
-	stored string // the reply to set
 	count  string // the request
 	prefix string // of the line that has the number
 	end    string // prefix of the last line of that reply
 }
 
 var redis = &protocol{
-	stored: "+OK", count: "*1\r\n$6\r\nDBSIZE\r\n", prefix: ":",
+	count: "*1\r\n$6\r\nDBSIZE\r\n", prefix: ":",
 	set: func(dst []byte, it *item, ttl time.Duration) []byte {
 		args := [][]byte{[]byte("SET"), it.key, it.value}
 		if ttl > 0 {
@@ -38,54 +36,77 @@ var redis = &protocol{
 }
 
 var memcached = &protocol{
-	stored: "STORED", count: "stats\r\n", prefix: "STAT curr_items ", end: "END",
+	count: "stats\r\n", prefix: "STAT curr_items ", end: "END",
 	set: func(dst []byte, it *item, ttl time.Duration) []byte {
 		return fmt.Appendf(dst, "set %s 0 %d %d\r\n%s\r\n", it.key, int(ttl.Seconds()), len(it.value), it.value)
 	},
 }
 
-// exchange sends a request and reads lines until complete says that they are all there.
-func (p *process) exchange(request []byte, complete func(lines []string) bool) (lines []string, err error) {
-	p.conn.Send(request)
-	for line := p.conn.Reply(); p.conn.Err == nil; line = p.conn.Reply() {
-		lines = append(lines, string(line))
-		if complete(lines) {
-			return lines, nil
-		}
-	}
-	return nil, fmt.Errorf("%w; the server's log ends: %s", p.conn.Err, p.Log())
+// process is one running server and a connection to it.
+type process struct {
+	*servers.Cache
+	speak *protocol
+	pool  *loadconn.Pool
 }
 
-// load stores the items from first to last - 1.
-func (p *process) load(first, last int, sh shape, ttl time.Duration) error {
-	var request []byte
-	for it := newItem(sh); first < last; first += batch {
-		request = request[:0]
-		n := min(batch, last-first)
-		for i := range n {
-			it.set(first + i)
-			request = p.speak.set(request, it, ttl)
-		}
-		replies, err := p.exchange(request, func(lines []string) bool { return len(lines) == n })
-		if err != nil {
-			return err
-		}
-		if i := slices.IndexFunc(replies, func(r string) bool { return r != p.speak.stored }); i >= 0 {
-			return fmt.Errorf("a write was answered by %q, want %q", replies[i], p.speak.stored)
-		}
+// start runs a server with a limit, or with the smallest that it takes.
+func start(product servers.Product, mib int) (p *process, err error) {
+	const leastOfMemcached = 2
+
+	p = &process{speak: redis}
+	if product.Kind == servers.Memcached {
+		p.speak = memcached
+		mib = max(mib, leastOfMemcached)
 	}
-	return nil
+	if p.Cache, err = product.Start(servers.Options{MemoryMiB: mib}); err != nil {
+		return nil, err
+	}
+	p.pool = loadconn.NewPool(p.Addr, 1, nil)
+
+	return p, nil
+}
+
+func (p *process) stop() {
+	p.pool.Close()
+	p.Close()
+}
+
+// load stores the items from first to last - 1. A write that memcached refuses shows only in the number of items.
+func (p *process) load(first, last int, sh shape, ttl time.Duration) error {
+	_, err := p.pool.Send(func(send func(loadconn.Batch) bool) {
+		var b loadconn.Batch
+		for it := newItem(sh); first < last; first += batch {
+			b = loadconn.Batch{Bytes: b.Bytes[:0], Replies: min(batch, last-first)}
+			for i := range b.Replies {
+				it.set(first + i)
+				b.Bytes = p.speak.set(b.Bytes, it, ttl)
+			}
+
+			if !send(b) {
+				return
+			}
+		}
+	}, 1)
+
+	return err
 }
 
 // items returns how many items the server holds.
-func (p *process) items() (int, error) {
-	lines, err := p.exchange([]byte(p.speak.count), func(l []string) bool { return strings.HasPrefix(l[len(l)-1], p.speak.end) })
-	for _, line := range lines {
-		if n, ok := strings.CutPrefix(line, p.speak.prefix); ok {
-			return strconv.Atoi(n)
+func (p *process) items() (count int, err error) {
+	conn := p.pool.Conns[0]
+	conn.Send([]byte(p.speak.count))
+
+	err = errors.New("the server tells no number of items")
+	for line := conn.Reply(); conn.Err == nil; line = conn.Reply() {
+		if number, found := strings.CutPrefix(string(line), p.speak.prefix); found {
+			count, err = strconv.Atoi(number)
+		}
+		if strings.HasPrefix(string(line), p.speak.end) {
+			break
 		}
 	}
-	return 0, cmp.Or(err, fmt.Errorf("no number of items in the reply %q", lines))
+
+	return count, cmp.Or(conn.Err, err)
 }
 
 // item makes keys and values: keys of one length that differ in their last

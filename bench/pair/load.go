@@ -1,132 +1,112 @@
 package main
 
 import (
-	"context"
 	"crypto/sha1"
-	"errors"
 	"fmt"
-	"net"
+	"math/rand/v2"
+	"slices"
+	"strconv"
 	"strings"
-	"time"
 
-	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
+
+// usualLoads are the rows of the manual. x32 is the depth of the pipeline, and 4kb the size of the values.
+const usualLoads = "get,set,get-x32,set-x32,connect,tls-get,tls-get-x32,tls-get-4kb,script,script-x16,get-100kb,set-100kb"
 
 const (
-	stopWait = 10 * time.Second
-	// requestWait bounds a batch of requests: a server that stalls fails the run.
-	requestWait = 30 * time.Second
+	// maxStored bounds the bytes of large values, which every server must keep.
+	maxStored = 64 << 20
+	// limiter is the usual script that counts requests in a fixed window.
+	limiter = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n"
 )
 
-// load is what the generator asks for.
+// load is the requests of one row.
 type load struct {
-	conns, pipeline, size, keys, reads int
-	mget                               bool // the GETs of a pipeline go as one MGET
-	rate                               int  // requests a second in an open loop; 0: a closed loop
-	stock                              bool // redis-benchmark sends the requests
-	idle                               bool
-	tls                                bool
-	script                             bool // each request is a call of the limiter
-	connect                            bool // each batch comes on a new connection
+	conns, pipeline, size, keys int
+
+	verb    string // GET, SET, MGET or EVALSHA; a pipeline of MGET is one command
+	tls     bool
+	connect bool // each batch comes on a new connection
 }
 
-// limiter is the usual script that counts requests in a fixed window.
-const limiter = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n"
+// named returns l changed by the words of a name.
+func (l load) named(name string) (load, error) {
+	l.verb = "GET"
+	l.pipeline = 1
 
-// sharesServers reports whether servers that were prepared for l can take the other load too.
-func (l load) sharesServers(other load) bool {
-	return l.tls == other.tls && l.script == other.script && l.size == other.size && l.keys == other.keys
+	for word := range strings.SplitSeq(name, "-") {
+		digits, deep := strings.CutPrefix(word, "x")
+		digits, large := strings.CutSuffix(digits, "kb")
+
+		switch n, _ := strconv.Atoi(digits); {
+		case word == "get", word == "set":
+			l.verb = strings.ToUpper(word)
+		case word == "script":
+			l.verb = "EVALSHA"
+		case word == "tls":
+			l.tls = true
+		case word == "connect":
+			l.connect = true
+		case n > 0 && large && !deep:
+			l.size = n << 10
+			l.keys = max(min(l.keys, maxStored/l.size), 1)
+		case n > 0 && deep && !large:
+			l.pipeline = n
+		default:
+			return l, fmt.Errorf("unknown load %q; examples are %s", name, usualLoads)
+		}
+	}
+
+	return l, nil
 }
 
-// usage is what one block has cost.
-type usage struct {
-	cpu, rate float64 // as block returns them
-	p50, p99  float64 // µs until a batch is answered; 0 if redis-benchmark has sent it
+// fill stores what the load needs.
+func (l load) fill() []loadconn.Batch {
+	l.pipeline = 100
+	if l.verb != "EVALSHA" {
+		l.verb = "SET"
+		return l.batches()
+	}
+
+	script := loadconn.Batch{Bytes: resp.AppendCommandStrings(nil, "SCRIPT", "LOAD", limiter), Replies: 1}
+	return append([]loadconn.Batch{script}, l.batches()...)
 }
 
-// percentile returns the time in µs within which that many per cent of the batches were answered.
-func percentile(sorted []time.Duration, p int) float64 {
-	if len(sorted) == 0 {
-		return 0
-	}
-	return sorted[len(sorted)*p/100].Seconds() * 1e6
-}
+// batches use each key once, in random order. They are encoded beforehand, so that the server does not wait for that.
+func (l load) batches() (all []loadconn.Batch) {
+	value := strings.Repeat("v", l.size)
+	sha := fmt.Sprintf("%x", sha1.Sum([]byte(limiter)))
 
-// side is one of the servers.
-type side struct {
-	server *proc.Process
-	gen    *generator
-}
+	// The last pipeline is filled up with the first keys.
+	order := rand.New(rand.NewPCG(1, 1)).Perm(l.keys)
+	for i := 0; len(order)%l.pipeline != 0; i++ {
+		order = append(order, order[i])
+	}
 
-// startSide starts a server on a free port, connects and stores every key.
-func startSide(line string, cpu int, l load) (*side, error) {
-	gen, err := openGenerator(l)
-	if err != nil {
-		return nil, err
-	}
-	server, err := servers.Start(servers.Split(fmt.Sprintf("taskset -c %d %s", cpu, line))...)
-	if err != nil {
-		gen.close()
-		return nil, err
-	}
-	s := &side{server, gen}
-	if err := gen.prepare(server.Addr); err != nil {
-		s.stop()
-		return nil, err
-	}
-	return s, nil
-}
+	for numbers := range slices.Chunk(order, l.pipeline) {
+		batch := loadconn.Batch{Replies: l.pipeline}
+		many := []string{"MGET"}
+		for _, number := range numbers {
+			key := fmt.Sprintf("key:%012d", number)
+			switch l.verb {
+			case "GET":
+				batch.Bytes = resp.AppendCommandStrings(batch.Bytes, "GET", key)
+			case "SET":
+				batch.Bytes = resp.AppendCommandStrings(batch.Bytes, "SET", key, value)
+			case "EVALSHA":
+				batch.Bytes = resp.AppendCommandStrings(batch.Bytes, "EVALSHA", sha, "1", key, "60000")
+			case "MGET":
+				many = append(many, key)
+			}
+		}
 
-// block puts load on the server for a time, and returns its CPU-seconds per million
-// requests and the requests per second.
-func (s *side) block(d time.Duration) (cpu, rate float64, err error) {
-	before, err := servers.CPUTime(s.server.PID())
-	if err != nil {
-		return 0, 0, err
+		if l.verb == "MGET" {
+			batch = loadconn.Batch{Bytes: resp.AppendCommandStrings(nil, many...), Replies: 1}
+		}
+		all = append(all, batch)
 	}
-	begin := time.Now()
-	n, err := s.drive(d)
-	span := time.Since(begin)
-	after, e := servers.CPUTime(s.server.PID())
-	if err = errors.Join(err, e); err != nil {
-		return 0, 0, err
-	}
-	return (after - before).Seconds() / float64(n) * 1e6, float64(n) / span.Seconds(), nil
-}
 
-// drive sends the load for about d, and returns the number of requests.
-func (s *side) drive(d time.Duration) (n int, err error) {
-	l := s.gen.load
-	if !l.stock {
-		return s.gen.run(time.Now().Add(d))
-	}
-	s.gen.waits = nil
-	const batchesPerSecond = 40_000 // redis-benchmark takes a count, not a time
-	n = int(d.Seconds()*batchesPerSecond/(1+float64(l.pipeline)/16)/float64(1+l.size>>15)) * l.pipeline
-	_, port, _ := net.SplitHostPort(s.server.Addr)
-	args := fmt.Sprintf("-h 127.0.0.1 -p %s -q -n %d -c %d -P %d -d %d -r %d", port, n, l.conns, l.pipeline, l.size, l.keys)
-	if l.tls {
-		args += " --tls --insecure"
-	}
-	if l.connect {
-		args += " -k 0"
-	}
-	if l.script {
-		args += fmt.Sprintf(" EVALSHA %x 1 lim:__rand_int__ 60000", sha1.Sum([]byte(limiter)))
-	} else {
-		args += " -t " + []string{"set", "get"}[l.reads/100]
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), d+requestWait)
-	defer cancel()
-	if out, err := proc.Output(ctx, "redis-benchmark", strings.Fields(args)...); err != nil {
-		return 0, fmt.Errorf("redis-benchmark: %w: %s", err, out)
-	}
-	return n, nil
-}
-
-// stop ends the server.
-func (s *side) stop() {
-	s.gen.close()
-	_ = s.server.Term(context.Background(), stopWait)
+	return all
 }

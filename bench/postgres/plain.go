@@ -353,7 +353,6 @@ func plainTables(o options) (tables []*report.Table) {
 		tables[0].Name = "full"
 	} else {
 		tables[0].Name = "room"
-		tables[1].Name = "uncached"
 		tables[2].Name = "expired"
 	}
 

@@ -98,21 +98,21 @@ func (a *plainApp) open(ctx context.Context, cleanup *closers) error {
 }
 
 func (a *plainApp) startCache(ctx context.Context, cleanup *closers) (addr string, err error) {
-	start := func(command ...string) (string, error) {
-		p, err := servers.Start(command...)
+	keep := func(server *servers.Cache, err error) (string, error) {
 		if err != nil {
 			return "", err
 		}
 
-		cleanup.add(func() { p.Kill() })
-		return p.Addr, nil
+		cleanup.add(server.Close)
+		return server.Addr, nil
 	}
 
-	memory := fmt.Sprint(plainMemory/max(a.nodes, 1), "mb")
 	if a.nodes == 0 {
-		return start(a.valkey, "--bind", "127.0.0.1", "--port", "{port}", "--save", "", "--maxmemory", memory, "--maxmemory-policy", "allkeys-lfu")
+		valkey := servers.Product{Binary: a.valkey, Kind: servers.Redis}
+		return keep(valkey.Start(servers.Options{MemoryMiB: plainMemory, Flags: []string{"--maxmemory-policy", "allkeys-lfu"}}))
 	}
 
+	memory := fmt.Sprint(plainMemory/a.nodes, "mb")
 	f, err := fleet.New(fleet.Options{Binary: a.binary, Args: []string{"--max-memory", memory}})
 	if err != nil {
 		return "", err
@@ -139,7 +139,9 @@ func (a *plainApp) startCache(ctx context.Context, cleanup *closers) (addr strin
 		return s.addrs[0], err
 	}
 
-	return start(a.binary, "proxy", "--addr", "127.0.0.1:{port}", "--upstream", s.addrs[0])
+	return keep(servers.StartProxy(servers.Options{}, func(addr string) ([]string, error) {
+		return []string{a.binary, "proxy", "--addr", addr, "--upstream", s.addrs[0]}, nil
+	}))
 }
 
 // firstDeadline returns that of a row in a cache which has long been running, or zero if even grace

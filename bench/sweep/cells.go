@@ -53,20 +53,11 @@ func compare(template cell, entrants []*entrant) (cells []cell) {
 			c.Missing = fmt.Sprint("no peer: ", peerRefusal)
 		default:
 			c.Cost = report.Median(e.samples)
-			c.Ratio = pairedRatio(e.samples, best.samples)
+			c.Ratio = report.Median(report.Ratios(e.samples, best.samples))
 		}
 		cells = append(cells, c)
 	}
 	return cells
-}
-
-// pairedRatio divides round by round, so that a slow moment of the machine cancels out.
-func pairedRatio(ours, theirs []float64) float64 {
-	var ratios []float64
-	for i := range ours {
-		ratios = append(ratios, ours[i]/theirs[i])
-	}
-	return report.Median(ratios)
 }
 
 func worstFirst(cells []cell) {
@@ -95,7 +86,7 @@ func (r results) tables(worst int) []*report.Table {
 		addRange(spread, string(k), filter(cpu, func(c cell) bool { return c.Kind == k }))
 	}
 
-	memorySpread := distribution("memory", "Resident memory over the better peer's:")
+	memorySpread := distribution("", "Resident memory over the better peer's:")
 	addRange(memorySpread, "all", memory)
 
 	missing := &report.Table{Title: "Not measured:", Head: []string{"cell", "node", "reason"}}

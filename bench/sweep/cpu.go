@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -22,7 +23,7 @@ func sweepCPU(o options, loads []load) (cells []cell, err error) {
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and all requests are garbage
 
-	o.memory = "1gb"
+	o.memoryMiB = 1024
 	limited := []bool{false}
 	if slices.ContainsFunc(loads, func(l load) bool { return l.has(oneProcessor) }) {
 		limited = append(limited, true)
@@ -35,7 +36,7 @@ func sweepCPU(o options, loads []load) (cells []cell, err error) {
 
 	progress := report.NewProgress(len(loads))
 	defer progress.End()
-	var fill []batch
+	var fill []loadconn.Batch
 	for i, l := range loads {
 		progress.Step(l.String())
 		if i == 0 || l.shape != loads[i-1].shape {
@@ -55,8 +56,8 @@ func sweepCPU(o options, loads []load) (cells []cell, err error) {
 type comparison struct {
 	load
 	entrants []*entrant
-	fill     []batch // stores all keys
-	sent     int     // requests so far
+	fill     []loadconn.Batch // stores all keys
+	sent     int              // requests so far
 	rounds   int
 }
 
@@ -68,7 +69,7 @@ type entrant struct {
 	refusal error     // the bad reply after which it takes no further part
 }
 
-func newComparison(l load, fill []batch, all []*server) *comparison {
+func newComparison(l load, fill []loadconn.Batch, all []*server) *comparison {
 	c := &comparison{load: l, fill: fill}
 	for _, s := range all {
 		suits := s.oneProcessor == l.has(oneProcessor) && (s.name == single || !l.has(singleOnly))
@@ -122,7 +123,7 @@ func (c *comparison) each(do func(*entrant) error) error {
 		if isBadReply(err) {
 			e.refusal = err
 		} else if err != nil {
-			return fmt.Errorf("%s: %w\n%s", e.name, err, e.Log())
+			return fmt.Errorf("%s: %w\n%s", e.name, err, e.Process.Log())
 		}
 	}
 	return nil
@@ -209,19 +210,19 @@ func (c *comparison) round(n int) (slowest time.Duration, err error) {
 }
 
 // cost returns the CPU time that a server takes for the batches.
-func (l load) cost(s *server, batches []batch) (time.Duration, error) {
+func (l load) cost(s *server, batches []loadconn.Batch) (time.Duration, error) {
 	width := pipelinedConnections
 	if l.has(unpipelined) {
 		width = connections
 	}
 
 	// The server has been idle during the others' turns. Waking it is no part of a request's cost.
-	ping := batch{resp.AppendCommandStrings(nil, "PING"), 1}
-	if err := s.send(slices.Repeat([]batch{ping}, min(width, len(batches))), width, false); err != nil {
+	ping := loadconn.Batch{Bytes: resp.AppendCommandStrings(nil, "PING"), Replies: 1}
+	if err := s.send(slices.Repeat([]loadconn.Batch{ping}, min(width, len(batches))), width, false); err != nil {
 		return 0, err
 	}
 
-	start, err := cpuTime(s.PID())
+	start, err := s.Usage()
 	if err != nil {
 		return 0, err
 	}
@@ -229,8 +230,8 @@ func (l load) cost(s *server, batches []batch) (time.Duration, error) {
 		return 0, err
 	}
 
-	end, err := cpuTime(s.PID())
-	return max(end-start, 1), err
+	end, err := s.Usage()
+	return max(end.CPU-start.CPU, 1), err
 }
 
 func (c *comparison) cells() []cell {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -91,7 +92,7 @@ type request struct {
 }
 
 // encode makes n requests from a template, beginning with the given number. dump stands for $dump.
-func (l load) encode(template string, first, n int, dump string) (all []batch) {
+func (l load) encode(template string, first, n int, dump string) (all []loadconn.Batch) {
 	parsed := commands(template)
 	if len(parsed) == 0 {
 		return nil
@@ -107,7 +108,7 @@ func (l load) encode(template string, first, n int, dump string) (all []batch) {
 	var args []string
 	for i := range n {
 		if i%depth == 0 {
-			all = append(all, batch{})
+			all = append(all, loadconn.Batch{})
 		}
 		b := &all[len(all)-1]
 
@@ -119,8 +120,8 @@ func (l load) encode(template string, first, n int, dump string) (all []batch) {
 			for _, word := range words {
 				args = r.expand(args, word)
 			}
-			b.bytes = resp.AppendCommandStrings(b.bytes, args...)
-			b.replies++
+			b.Bytes = resp.AppendCommandStrings(b.Bytes, args...)
+			b.Replies++
 		}
 	}
 	return all

@@ -3,40 +3,34 @@
 // memory for every type and size. README.md has the method.
 //
 //	go run ./sweep -peer valkey-server -peer redis-server -only '^HGET,' -run cpu
-//
-// With the first argument "full", it measures the usual commands on full servers instead.
 package main
 
 import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"regexp"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 func main() { report.Main("sweep", run) }
 
 type options struct {
-	binary string
-	peers  []string
-	nodes  []string
-	parts  string
-	only   *regexp.Regexp
-	usual  bool
-	list   bool
-	rounds int
-	turn   time.Duration
-	worst  int
-	save   string
-	memory string // the nodes' limit
-	core   string // the processor that the servers share; "" for any
+	own       servers.Product
+	peers     []servers.Product
+	nodes     []string
+	parts     string
+	only      *regexp.Regexp
+	usual     bool
+	list      bool
+	rounds    int
+	turn      time.Duration
+	worst     int
+	memoryMiB int    // the nodes' limit
+	core      string // the processor that the servers share; "" for any
 }
 
 // results has the cells of both parts, each worst first.
@@ -46,10 +40,6 @@ type results struct {
 }
 
 func run(args []string, stdout, stderr io.Writer) error {
-	if len(args) > 0 && args[0] == "full" {
-		return runFull(args[1:], stdout, stderr)
-	}
-
 	out := report.Output{W: stdout}
 	o, err := parseFlags(&out, args, stderr)
 	if err != nil {
@@ -68,9 +58,6 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return errors.New("give -peer with the path of valkey-server or redis-server")
 	}
 
-	if err := published.MaySave(o.save); err != nil {
-		return err
-	}
 	if o.core, _, err = servers.ReserveCore(); err != nil {
 		return err
 	}
@@ -85,36 +72,13 @@ func run(args []string, stdout, stderr io.Writer) error {
 
 	worstFirst(r.CPU)
 	worstFirst(r.Memory)
-	machine := report.ThisMachine()
-	return errors.Join(out.Write(machine, r, r.tables(o.worst)...), save(o.save, machine, r))
-}
-
-// save writes the results to a file, unless path is empty.
-func save(path string, machine report.Machine, r any) error {
-	if path == "" {
-		return nil
-	}
-
-	if err := published.MaySave(path); err != nil { // the tree may have changed meanwhile
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	file, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(report.Output{Format: "json", W: file}.Write(machine, r), file.Close())
+	return out.Write(report.ThisMachine(), r, r.tables(o.worst)...)
 }
 
 func parseFlags(out *report.Output, args []string, stderr io.Writer) (o options, err error) {
 	f := out.Flags("sweep", stderr)
-	f.StringVar(&o.binary, "ringcache", "../bin/ringcache", "the binary to measure")
-	f.Func("peer", "path of valkey-server or redis-server; may be repeated", func(path string) error {
-		o.peers = append(o.peers, path)
-		return nil
-	})
+	servers.OwnFlag(f, &o.own)
+	servers.PeerFlag(f, &o.peers)
 	report.Var(f, &o.nodes, "nodes", "single,member", "the kinds of node to measure", report.List(report.Word(single, member)))
 	report.Var(f, &o.parts, "run", "all", "cpu, memory or all", report.Word("cpu", "memory", "all"))
 	report.Var(f, &o.only, "only", "", "measure only the cells whose names match this regular expression", regexp.Compile)
@@ -123,7 +87,6 @@ func parseFlags(out *report.Output, args []string, stderr io.Writer) (o options,
 	report.Var(f, &o.rounds, "rounds", "5", "turns of each server in a cell", report.AtLeast(1))
 	f.DurationVar(&o.turn, "turn", 2*time.Millisecond, "CPU time of the slowest server's turn")
 	report.Var(f, &o.worst, "worst", "10", "how many of the worst cells to print; 0 for all", report.AtLeast(0))
-	f.StringVar(&o.save, "save", "", "also write all cells to this file, as JSON")
 
 	err = f.Parse(args)
 	if err == nil && f.NArg() > 0 {

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
@@ -22,7 +21,7 @@ const (
 
 func sweepMemory(o options, shapes []shape) ([]cell, error) {
 	// Under a larger limit a node has more half-written segments, which become resident in steps.
-	o.memory = "160mb"
+	o.memoryMiB = 160
 
 	cells := make([][]cell, len(shapes))
 	var group errgroup.Group
@@ -96,11 +95,11 @@ func fillAndSettle(all []*server, sh shape, first, end int) (resident []int64, e
 
 	_ = proc.Pause(context.Background(), settle)
 	for _, s := range all {
-		bytes, err := servers.Resident(s.PID())
+		usage, err := s.Usage()
 		if err != nil {
 			return nil, err
 		}
-		resident = append(resident, bytes)
+		resident = append(resident, usage.Resident)
 	}
 	return resident, nil
 }

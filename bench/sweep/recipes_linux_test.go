@@ -4,25 +4,28 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // A recipe that is misspelt, or does not put its data back, gets a bad reply in one of two passes
 // over the same keys.
 func TestRecipesDoWorkInRedis(t *testing.T) {
-	all, err := options{peers: []string{redistest.Program(t, "redis-server")}}.startAll(nil)
+	peer := servers.Product{Binary: redistest.Program(t, "redis-server"), Kind: servers.Redis}
+	all, err := options{peers: []servers.Product{peer}}.startAll(nil)
 	defer stopAll(all)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	for _, request := range []string{"GET missing\r\n", "GET\r\n"} {
-		if err := all[0].send([]batch{{[]byte(request), 1}}, 1, false); !isBadReply(err) {
+		if err := all[0].send([]loadconn.Batch{{Bytes: []byte(request), Replies: 1}}, 1, false); !isBadReply(err) {
 			t.Fatalf("%q counts as work: %v", request, err)
 		}
 	}
 
-	fills := map[shape][]batch{}
+	fills := map[shape][]loadconn.Batch{}
 	for _, l := range allLoads() {
 		if !l.shape.isUsual() && l.shape != (shape{text, 1, 100}) {
 			continue

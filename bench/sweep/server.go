@@ -2,15 +2,12 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/fleet"
-	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
 // These are the kinds of node.
@@ -22,57 +19,30 @@ const (
 const (
 	connections          = 50 // for loads without pipelines
 	pipelinedConnections = 8
-	startTimeout         = 2 * time.Minute
 )
 
 const errNothingToDo = loadconn.Refusal("a null, zero or empty reply shows that there was nothing to do")
 
 // server is a process with connections to it.
 type server struct {
-	*proc.Process
+	*servers.Cache
 	name         string // a kind of node, or a peer with its version
 	peer         bool
 	oneProcessor bool
-	conns        []*loadconn.Conn
-	empty        int   // null, zero and empty replies so far
+	pool         *loadconn.Pool
 	holds        shape // what its keys are, or nothing after a load that writes
-}
-
-// batch is encoded commands that are sent at once.
-type batch struct {
-	bytes   []byte
-	replies int
 }
 
 // startNode starts a single node, or the only member of a cluster.
 func (o options) startNode(kind string, oneProcessor bool) (*server, error) {
-	line := []string{"env", "-u", "GOMAXPROCS"}
+	options := servers.Options{Core: o.core, MemoryMiB: o.memoryMiB, Single: kind == single, Flags: []string{"--max-value", "4mb"}}
+	options.Env = []string{"GOMAXPROCS="}
 	if oneProcessor {
-		line = append(line, "GOMAXPROCS=1")
-	}
-
-	line = append(line, o.binary, "serve", "--addr", "127.0.0.1:{port}", "--max-memory", o.memory, "--max-value", "4mb")
-	if kind == single {
-		line = append(line, "--single")
+		options.Env = []string{"GOMAXPROCS=1"}
 	}
 
 	s := &server{name: kind, oneProcessor: oneProcessor}
-	return s, s.start(o.core, line...)
-}
-
-func (o options) startPeer(binary string) (*server, error) {
-	s := &server{peer: true}
-	if err := s.start(o.core, binary, "--bind", "127.0.0.1", "--port", "{port}", "--save", ""); err != nil {
-		return s, err
-	}
-
-	info, err := s.ask("INFO", "server")
-	fields := fleet.Fields(info)
-	s.name = "Redis " + fields["redis_version"]
-	if version := fields["valkey_version"]; version != "" {
-		s.name = "Valkey " + version
-	}
-	return s, err
+	return s, s.start(o.own, options)
 }
 
 // startAll starts the peers, and a node of each kind for each value of oneProcessor. The caller stops
@@ -86,51 +56,35 @@ func (o options) startAll(kinds []string, oneProcessor ...bool) (all []*server, 
 		}
 	}
 
-	for _, binary := range o.peers {
-		s, failed := o.startPeer(binary)
+	for _, peer := range o.peers {
+		s := &server{name: peer.Name, peer: true}
 		all = append(all, s)
-		err = cmp.Or(err, failed)
+		err = cmp.Or(err, s.start(peer, servers.Options{Core: o.core}))
 	}
 	return all, err
 }
 
 func stopAll(all []*server) {
 	for _, s := range all {
-		for _, c := range s.conns {
-			c.Close()
-		}
-		if s.Process != nil {
-			s.Kill()
+		if s.Cache != nil {
+			s.pool.Close()
+			s.Close()
 		}
 	}
 }
 
-// start returns when the server answers for keys.
-func (s *server) start(core string, line ...string) (err error) {
-	if core != "" {
-		line = append([]string{"taskset", "-c", core}, line...)
-	}
-	if s.Process, err = servers.Start(line...); err != nil {
+func (s *server) start(p servers.Product, o servers.Options) (err error) {
+	if s.Cache, err = p.Start(o); err != nil {
 		return err
 	}
+	s.pool = loadconn.NewPool(s.Addr, connections, nil)
 
-	for range connections {
-		c := loadconn.Dial(s.Addr)
-		if c.Err != nil {
-			return c.Err
-		}
-		s.conns = append(s.conns, c)
-	}
-
-	return proc.Poll(context.Background(), startTimeout, func(context.Context) error {
-		_, err := s.ask("EXISTS", "key")
-		return err
-	})
+	return nil
 }
 
 // ask sends one command whose reply is a string or a number.
 func (s *server) ask(args ...string) (string, error) {
-	c := s.conns[0]
+	c := s.pool.Conns[0]
 	reply := strings.TrimPrefix(c.Ask(args...), ":")
 	if reply == "" {
 		c.Fail(errNothingToDo)
@@ -141,33 +95,17 @@ func (s *server) ask(args ...string) (string, error) {
 	return reply, err
 }
 
-// send keeps one batch under way on each of so many connections. After a bad reply it goes on, so
-// that none is left unread.
-func (s *server) send(all []batch, width int, allowZero bool) (bad error) {
-	width = min(width, len(all))
-	before := s.empty
-
-	for i := range len(all) + width {
-		c := s.conns[i%width]
-		if i >= width {
-			s.empty += c.Skip(all[i-width].replies).Empty
-			bad = cmp.Or(bad, c.TakeRefusal())
-		}
-		if i < len(all) {
-			c.Send(all[i].bytes)
-		}
-		if c.Err != nil {
-			return c.Err
-		}
-	}
-
-	if bad == nil && s.empty > before && !allowZero {
+// send keeps one batch under way on each of so many connections.
+func (s *server) send(all []loadconn.Batch, width int, allowZero bool) error {
+	empty, err := s.pool.Send(slices.Values(all), width)
+	if err == nil && empty > 0 && !allowZero {
 		return errNothingToDo
 	}
-	return bad
+
+	return err
 }
 
 // arrange sends commands that are not measured.
-func (s *server) arrange(all []batch) error { return s.send(all, pipelinedConnections, true) }
+func (s *server) arrange(all []loadconn.Batch) error { return s.send(all, pipelinedConnections, true) }
 
 func isBadReply(err error) bool { return errors.As(err, new(loadconn.Refusal)) }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -133,19 +134,19 @@ var noise = func() string {
 }()
 
 // fill returns the commands that store the keys from first up to end.
-func (sh shape) fill(first, end int) (all []batch) {
+func (sh shape) fill(first, end int) (all []loadconn.Batch) {
 	const batchBytes = 32 << 10
 
 	store := sh.storeCommand()
 	for key := first; key < end; key++ {
-		if len(all) == 0 || len(all[len(all)-1].bytes) > batchBytes {
-			all = append(all, batch{})
+		if len(all) == 0 || len(all[len(all)-1].Bytes) > batchBytes {
+			all = append(all, loadconn.Batch{})
 		}
 
 		store[1] = keyName(key)
 		b := &all[len(all)-1]
-		b.bytes = resp.AppendCommandStrings(b.bytes, store...)
-		b.replies++
+		b.Bytes = resp.AppendCommandStrings(b.Bytes, store...)
+		b.Replies++
 	}
 	return all
 }

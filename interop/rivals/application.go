@@ -49,6 +49,8 @@ func newApplication(s *setting, seeds []string) *application {
 	}
 	a.rows = newTable("row:", s.Names, s.Rows, s.RowSize, &a.tally, staleValues)
 	a.pages = newTable("page:", s.Names, tagCount*pagesPerTag, pageSize, &a.tally, stalePages)
+	a.rows.ttl = s.RowTTL
+	a.pages.ttl = s.RowTTL
 	a.tally.begin()
 
 	return a

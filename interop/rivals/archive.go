@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
 // archive holds the current results of studies, with a file for each run of each contender.

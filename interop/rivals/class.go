@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 // The profile promises to keep the most recently used sessions, up to a quota on each node. This file sets that
@@ -66,7 +66,7 @@ func (s *setting) profileFlags() []string {
 
 // classUse returns the largest quota of the sessions on any server, and the highest use of one in %.
 // Both are 0 without a class.
-func classUse(servers []drill.Server) (largest int, fullest float64) {
+func classUse(servers []machines.Server) (largest int, fullest float64) {
 	for _, s := range servers {
 		var quota, bytes int
 		if _, err := fmt.Sscanf(s.Info["ringcache_key_class0"], "name=sessions,quota=%d,bytes=%d", &quota, &bytes); err != nil {

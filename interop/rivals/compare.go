@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
 // runLimit ends the life of a cluster that is stuck, so that the others are still measured.
@@ -23,6 +23,7 @@ type comparer struct {
 	ringcache string
 	commit    string // of that executable
 	valkey    string
+	trial     string // flags that override those of every study
 	archive   archive
 	progress  *log.Logger
 }
@@ -41,6 +42,7 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 	flags.StringVar(&c.archive.dir, "dir", "bin/comparison", "directory for results")
 	list := flags.String("studies", policyStudy+","+tableStudy+","+pictureStudy, "a list of "+strings.Join(known, ", "))
 	runs := flags.Int("runs", 1, "applications for each cluster; the study "+policyStudy+" has one")
+	flags.StringVar(&c.trial, "trial", "", "flags that override those of every run, such as '-memory 64'; the manual does not accept such results")
 	resume := flags.Bool("resume", false, "keep the saved runs of these studies, and make only those that are missing")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -117,7 +119,7 @@ func (c comparer) measure(ctx context.Context, s study, who contender, seed int)
 		args = append(args, "-valkey-policy", policy)
 	}
 
-	o, err := parseOptions(args, c.progress.Writer())
+	o, err := parseOptions(append(args, strings.Fields(c.trial)...), c.progress.Writer())
 	if err != nil {
 		return err
 	}

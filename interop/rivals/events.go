@@ -44,6 +44,8 @@ var events = map[string]event{
 	"freeze-kill": {script: (*run).killAfterFreeze, away: 1},
 	"join-kill":   {script: (*run).killInJoin, adds: 1, away: 1},
 
+	"wrong-deploy": {script: (*run).wrongDeploy},
+
 	"overload":      {script: (*run).onlyOverload},
 	"overload-join": {script: (*run).joinInOverload, adds: 1},
 

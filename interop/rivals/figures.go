@@ -38,15 +38,35 @@ var eventFigures = []figure{
 var scaleFigures = []figure{took, verdicts, failed, p99, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
 
 var proxyFigures = []figure{
-	atProxy("loads", loads), atProxy("failed requests", failedRequests), atProxy("requests turned away", turnedAway),
-	atProxy("old reads after a failed delete", undeleted),
+	inPool(0, "loads", loads), inPool(0, "failed requests", failedRequests), inPool(0, "requests turned away", turnedAway),
+	inPool(0, "old reads after a failed delete", undeleted),
 }
 
-func atProxy(title string, c counter) figure {
-	return figure{title, 0, func(p *period) float64 { return float64(p.Pools[0].Counts[c]) }}
+// inPool counts in one of poolNames.
+func inPool(pool int, title string, c counter) figure {
+	return figure{title, 0, func(p *period) float64 { return float64(p.Pools[pool].Counts[c]) }}
 }
 
-var costFigures = []figure{cpuEach, peerBytes, failed, p99}
+// poolFigures are those of all pools.
+func poolFigures() (all []figure) {
+	for pool, name := range poolNames {
+		all = append(all,
+			figure{name + ": loads, % of requests", 1, func(p *period) float64 { return p.Pools[pool].loadShare() }},
+			figure{name + ": p99, ms", 0, func(p *period) float64 { return 1000 * p.Pools[pool].P99.Seconds() }},
+			inPool(pool, name+": failed requests", failedRequests),
+			inPool(pool, name+": requests turned away", turnedAway),
+			inPool(pool, name+": old reads after a failed delete", undeleted),
+		)
+	}
+
+	return all
+}
+
+func without(figures []figure, unwanted ...figure) []figure {
+	return slices.DeleteFunc(slices.Clone(figures), func(f figure) bool {
+		return slices.ContainsFunc(unwanted, func(other figure) bool { return other.title == f.title })
+	})
+}
 
 var throughputs = []figure{
 	{"commands answered in the first 15 s, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
@@ -60,7 +80,7 @@ func isThroughput(title string) bool {
 
 var overloadFigures = slices.Concat(throughputs, []figure{
 	verdicts,
-	{"seconds until settled after the flood", 0, func(p *period) float64 { return p.Overload.Recovery }},
+	{"seconds until settled after the overload", 0, func(p *period) float64 { return p.Overload.Recovery }},
 	failed, loginsLost, locksLost, stale,
 })
 

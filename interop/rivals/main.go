@@ -23,7 +23,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/proc"
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
 func main() {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 // sampleEvery is short because a connection takes its counts with it when it closes.
@@ -32,7 +32,7 @@ type socket struct {
 }
 
 type meter struct {
-	cluster *drill.Machines
+	cluster *machines.Cluster
 	stop    func()
 
 	mu        sync.Mutex
@@ -42,7 +42,7 @@ type meter struct {
 	err       error
 }
 
-func startMeter(ctx context.Context, cluster *drill.Machines, every time.Duration) *meter {
+func startMeter(ctx context.Context, cluster *machines.Cluster, every time.Duration) *meter {
 	m := &meter{cluster: cluster, counted: map[uint64]uint64{}}
 
 	// The sockets grow with the square of the machines. Listing those of 48 so often would take most of a core.

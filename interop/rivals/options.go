@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/drill"
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 // shortened are the defaults under -short.
@@ -66,7 +66,7 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	}
 
 	if s.Records != "" {
-		if o.records, err = workload.ReadRecordSets(s.Records); err != nil {
+		if o.records, err = dataset.ReadRecordSets(s.Records); err != nil {
 			return nil, err
 		}
 		s.RowSize = o.records.meanSize()
@@ -126,13 +126,14 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Writes, "writes", 0, "% of the requests for rows that write")
 
 	flags.BoolVar(&s.Varied, "varied", true, "also draw names, crawlers and the number of logins; false gives numbers, none and 6000")
-	choiceVar(flags, &s.Names, "names", "how rows and pages are named", workload.NameKinds)
+	choiceVar(flags, &s.Names, "names", "how rows and pages are named", dataset.NameKinds)
 	choiceVar(flags, &s.LoginPrefix, "login-prefix", "how sessions are named", loginPrefixes)
 	choiceVar(flags, &s.Crawlers, "crawlers", "how many requests get a session that is never read", crawlerCounts)
 	flags.IntVar(&s.LoginBytes, "login-bytes", 0, "% of the memory that logins take, or of the data if that is less")
 
 	flags.IntVar(&s.Rows, "rows", 0, "number of rows, in place of -fits")
 	flags.IntVar(&s.Logins, "logins", 0, "number of logins, in place of -login-bytes")
+	flags.DurationVar(&s.RowTTL, "row-ttl", 0, "of rows, pages and the values of a wrong deploy; 0 is none")
 	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
 	flags.IntVar(&s.Workers, "workers", 16, "of an application behind the proxy, and of one with the SDK; 0 leaves both out, as -records does")
 	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
@@ -153,7 +154,6 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.StringVar(&s.ProxyFlags, "proxy-flags", "", "further flags of the proxy, such as '--fail-fast=on'")
 	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-samples 10'")
 	flags.StringVar(&s.ValkeyPolicy, "valkey-policy", "allkeys-lfu", "Valkey's maxmemory-policy")
-	flags.BoolVar(&s.TLS, "tls", false, "use TLS; the run then ends after the start")
 	flags.Float64Var(&s.ValkeyFactor, "valkey-factor", 1, "Valkey gets so many times the memory")
 
 	flags.StringVar(&s.Events, "events", "", "none, or a list in order, of "+eventNames())
@@ -202,6 +202,7 @@ func (s setting) check() error {
 		within("millicores", s.Millicores, 0, 64_000),
 		within("valkey-factor", s.ValkeyFactor, 0.1, 10),
 		within("timeout", s.Timeout, 2*waitLimit, time.Minute),
+		within("row-ttl", s.RowTTL, 0, lifetime*time.Second),
 		within("idle", s.Idle, 0, time.Hour),
 		within("peace", s.Peace, 0, time.Hour),
 		within("watch", s.Watch, time.Second, time.Hour),
@@ -209,7 +210,7 @@ func (s setting) check() error {
 		within("away", s.Away, 0, time.Hour),
 		within("freeze", s.Freeze, 0, time.Hour),
 		within("overload", s.Overload, overloadWindow, time.Hour),
-		within("settle", s.Settle, time.Second, drill.MoveLimit),
+		within("settle", s.Settle, time.Second, machines.MoveLimit),
 	)
 }
 

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
+
+const noResults = "No results are saved.\n\n"
 
 // startFigures are about a whole run. They are shown where the idle cluster was measured.
 var startFigures = []struct {
@@ -24,14 +26,25 @@ var startFigures = []struct {
 func (o outcome) print(w io.Writer) {
 	fmt.Fprintf(w, "## %s\n\n%s\n", o.name, o.details())
 	if o.name == tableStudy {
-		fmt.Fprintf(w, "%s\n", o.headline(english))
+		fmt.Fprintf(w, "%s\n%s\n%s\n", o.headline(english), o.sessions(), o.workers())
 	}
+}
+
+// caption says what was measured, so that the text around a table need not.
+func (o outcome) caption() string {
+	runs := o.runs[o.contenders[0].name]
+	if len(runs) == 0 {
+		return noResults
+	}
+
+	s := runs[0].Setting
+	return fmt.Sprintf("Study `%s`: %d machines of %s MiB, values of %s B, %s requests a second. Commit %s. Applications: %d.\n\n",
+		o.name, s.Machines, grouped(s.Memory), grouped(s.RowSize), grouped(s.Rate), o.commits(), len(runs))
 }
 
 // details has every period that was run. It leaves out only figures that are 0 or 100.0 % in all runs, and no throughput.
 func (o outcome) details() string {
-	text := fmt.Sprintf("Study `%s`, commit %s. Applications: %d.\n\n", o.name, o.commits(), len(o.runs[o.contenders[0].name]))
-	text += tableHead([]string{"event", "figure"}, o.titles())
+	text := o.caption() + tableHead([]string{"event", "figure"}, o.titles())
 
 	previous := ""
 	add := func(event, title string, cells []string) {
@@ -73,14 +86,12 @@ func (o outcome) details() string {
 func (o outcome) figuresOf(period string) []figure {
 	switch period {
 	case filling:
-		if strings.Contains(o.flags, "-turnover") { // it stores nothing
+		if strings.Contains(o.flags, webShop) { // its fill stores little or nothing
 			return nil
 		}
 		return []figure{cpuEach}
 	case peaceBefore, peaceAfter: // without an event, these two repeat the mean
-		return slices.DeleteFunc(slices.Clone(o.figures), func(f figure) bool {
-			return f.title == peakLoads.title || f.title == laterMisses.title
-		})
+		return without(o.figures, peakLoads, laterMisses)
 	}
 
 	return o.figures

@@ -12,13 +12,13 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 // With -records, rows are real records, which ring-cache compresses under one rule.
 
 // recordSets take turns in giving a row its value.
-type recordSets []workload.RecordSet
+type recordSets []dataset.RecordSet
 
 func (sets recordSets) meanSize() int {
 	total := 0
@@ -30,7 +30,7 @@ func (sets recordSets) meanSize() int {
 
 // value is a record, followed by the numbers of the row and its version.
 func (sets recordSets) value(number int, version uint32) []byte {
-	record := workload.PickRecord(sets[number%len(sets)].Measured, number)
+	record := dataset.PickRecord(sets[number%len(sets)].Measured, number)
 	return fmt.Appendf(slices.Clip(record), "%d.%d", number, version)
 }
 
@@ -54,7 +54,7 @@ func (sets recordSets) train(ctx context.Context, seeds []string, memory int) er
 	for stored := 0; ; {
 		for range batchSize {
 			number := len(keys)
-			record := workload.PickRecord(sets[number%len(sets)].Training, number)
+			record := dataset.PickRecord(sets[number%len(sets)].Training, number)
 			keys = append(keys, "row:training:"+strconv.Itoa(number))
 			pipeline.Set(ctx, keys[number], record, 0)
 			stored += len(record)

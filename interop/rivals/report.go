@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
 var labels = map[string]string{ringcache: "ring-cache", production: "ring-cache with the profile", earlier: "earlier ring-cache", valkey: "Valkey"}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 // result is what one cluster has lived through. Tables and pictures are made from results alone.
@@ -22,7 +23,8 @@ type result struct {
 	Remarks []string  `json:"remarks,omitempty"`
 	Periods []*period `json:"periods"`
 
-	Turnover map[counter]int `json:"counts_in_turnover,omitempty"`
+	// Losses are those of the whole run, also while the memory was filled and warmed.
+	Losses map[counter]int `json:"all_losses,omitzero"`
 }
 
 // period is the fill, a peace, or an event with its watch.
@@ -50,7 +52,7 @@ type period struct {
 	Pools       []pooled        `json:"pools,omitempty"`
 
 	cost
-	Servers []drill.Server `json:"servers,omitempty"` // at the end
+	Servers []machines.Server `json:"servers,omitempty"` // at the end
 }
 
 // requests leaves out those that failed, or a cluster would look cheaper the less it answers.
@@ -128,7 +130,7 @@ func readResult(path string) (*result, error) {
 }
 
 // servedKeys leaves out replicas.
-func servedKeys(servers []drill.Server) (all int) {
+func servedKeys(servers []machines.Server) (all int) {
 	for _, s := range servers {
 		var keys int
 		if _, err := fmt.Sscanf(s.Info["db0"], "keys=%d", &keys); err == nil && s.Info["role"] == "master" {

@@ -12,8 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/checker"
-	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/testkit/binarytest"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
@@ -122,7 +122,7 @@ func checkRun(t *testing.T, folder string) {
 
 func TestPlantedLossesAndOldValuesAreCountedOnce(t *testing.T) {
 	t.Parallel()
-	cluster, err := drill.StartValkey(t.Context(), drill.Layout{Binary: redistest.Program(t, rival), Machines: 3, Memory: 32 << 20})
+	cluster, err := machines.StartValkey(t.Context(), machines.Layout{Binary: redistest.Program(t, rival), Machines: 3, Memory: 32 << 20})
 	must(t, err)
 	defer cluster.Close()
 

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
@@ -49,7 +50,7 @@ type run struct {
 	progress    *log.Logger
 	offer       *float64 // commands a second in an overload; the first one of a comparison sets it
 
-	cluster *drill.Machines
+	cluster *machines.Cluster
 	app     *application
 	pools   []*pool
 	meter   *meter
@@ -67,14 +68,11 @@ func (r *run) execute(ctx context.Context) (err error) {
 	defer r.cluster.Close()
 
 	r.noteStart()
-	if r.TLS { // the application has no TLS
-		return nil
-	}
-
 	r.meter = startMeter(ctx, r.cluster, r.interval(sampleEvery))
 	defer r.meter.stop()
 	r.app = newApplication(r.setting, r.cluster.Addrs())
 	defer r.app.close()
+	defer func() { r.result.Losses = r.app.tally.allLosses() }()
 
 	if err := r.fill(ctx); err != nil {
 		return err
@@ -112,12 +110,12 @@ func (r *run) execute(ctx context.Context) (err error) {
 	return r.live(ctx, peaceAfter, r.Peace)
 }
 
-func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
-	layout := drill.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20, TLS: r.TLS}
+func (r *run) startCluster(ctx context.Context) (*machines.Cluster, error) {
+	layout := machines.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20}
 	if r.result.Product == valkey {
 		layout.Flags = append([]string{"--maxmemory-policy", r.ValkeyPolicy}, strings.Fields(r.ValkeyFlags)...)
 		layout.Memory = int64(float64(layout.Memory) * r.ValkeyFactor)
-		return drill.StartValkey(ctx, layout)
+		return machines.StartValkey(ctx, layout)
 	}
 
 	if r.result.Product == production {
@@ -132,7 +130,7 @@ func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
 	layout.Patience = r.Settle
 	layout.Impatient = func(err error) { r.remark("went on before the cluster had settled: %v", err) }
 
-	return drill.StartRing(ctx, layout)
+	return machines.StartRing(ctx, layout)
 }
 
 // fill is the first period. It lasts until the replicas are complete, since they are part of its cost.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 // rowOverhead stands for a row's key and bookkeeping. It is the same for both products, so that
@@ -62,7 +62,6 @@ type setting struct {
 	ProxyFlags   string  `json:"proxy_flags,omitempty"`
 	ValkeyFlags  string  `json:"valkey_flags"`
 	ValkeyPolicy string  `json:"valkey_policy"`
-	TLS          bool    `json:"tls,omitempty"`
 	ValkeyFactor float64 `json:"valkey_factor"`
 
 	Idle    time.Duration `json:"idle_ns,omitempty"`
@@ -75,6 +74,7 @@ type setting struct {
 	Timeout time.Duration `json:"timeout_ns"`
 
 	Overload  time.Duration `json:"overload_ns"`
+	RowTTL    time.Duration `json:"row_ttl_ns,omitempty"`
 	Coarse    bool          `json:"coarse,omitempty"`
 	Turnover  bool          `json:"turnover,omitempty"`
 	SkipAfter bool          `json:"skip_after,omitempty"`
@@ -106,7 +106,7 @@ func (s setting) drawn() setting {
 	s.Events = cmp.Or(s.Events, drawOrder(random, s.Seed))
 
 	if s.Varied {
-		s.Names = cmp.Or(s.Names, oneOf(workload.NameKinds))
+		s.Names = cmp.Or(s.Names, oneOf(dataset.NameKinds))
 		s.LoginPrefix = cmp.Or(s.LoginPrefix, oneOf(loginPrefixes))
 		s.Crawlers = cmp.Or(s.Crawlers, oneOf(crawlerCounts))
 		s.LoginBytes = cmp.Or(s.LoginBytes, 1+random.IntN(20))
@@ -187,8 +187,8 @@ func (s setting) String() string {
 	if s.Coarse {
 		item("Requests come in bursts and costs are seldom sampled, so only the counts hold")
 	}
-	if s.TLS {
-		item("With TLS; only the start is measured")
+	if s.RowTTL > 0 {
+		item("Rows and pages have a TTL of %v", s.RowTTL)
 	}
 	if s.Records != "" {
 		item("Rows are real records, which ring-cache compresses")

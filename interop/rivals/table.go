@@ -4,26 +4,28 @@ import (
 	"context"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
-// table is numbered values that are loaded from the database on a miss. They have no TTL, so the
+// table is numbered values that are loaded from the database on a miss. A miss is always legal, so the
 // checker needs no clock.
 //
 // A key has one write under way at a time, and a second one is left out. An old value is then the
 // cache's doing, and not the race between a fill and a delete that every such application has.
 type table struct {
 	prefix   string
-	names    string // one of workload.NameKinds
+	names    string // one of dataset.NameKinds
 	meanSize int
-	records  recordSets // if not nil, they are the values
+	ttl      time.Duration // 0 is none
+	records  recordSets    // if not nil, they are the values
 	checker  *checker.Checker
 	tally    *tally
 	old      counter
-	missed   atomic.Int64 // reads, since the start
 
 	sample []atomic.Int32 // the state of every stride-th value
 	stride int
@@ -52,7 +54,7 @@ func (t *table) watch(number int, state int32) {
 	}
 }
 
-func (t *table) key(number int) string { return t.prefix + workload.Name(t.names, number) }
+func (t *table) key(number int) string { return t.prefix + dataset.Name(t.names, number) }
 
 // value has between a half and one and a half times the mean size. With one size for all, the
 // allocators' size classes would decide the comparison. The kind of names does not change it.
@@ -84,7 +86,6 @@ func (t *table) read(ctx context.Context, client *redis.ClusterClient, number in
 	case checker.Absent:
 		t.tally.add(loads, 1)
 		t.tally.add(misses, 1)
-		t.missed.Add(1)
 		t.watch(number, missed)
 	case checker.Stale, checker.Resurrected:
 		t.tally.note(t.old, key)
@@ -101,7 +102,7 @@ func (t *table) fill(ctx context.Context, client redis.Cmdable, number int) erro
 	}
 
 	t.watch(number, unwatched)
-	err := client.Set(ctx, t.key(number), t.value(write), 0).Err()
+	err := client.Set(ctx, t.key(number), t.value(write), t.ttl).Err()
 	t.checker.End(write, err == nil, 0)
 	return err
 }

@@ -54,6 +54,7 @@ type tally struct {
 	counted
 	began     time.Time
 	latencies workload.Histogram
+	losses    map[counter]int // of all time
 }
 
 func (t *tally) begin() {
@@ -113,6 +114,23 @@ func (t *tally) lose(c counter, key string, write receipt) {
 	if write.confirmed {
 		t.note(c.confirmed(), example)
 	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.losses == nil {
+		t.losses = map[counter]int{}
+	}
+	t.losses[c]++
+}
+
+func (t *tally) allLosses() map[counter]int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	all := map[counter]int{}
+	maps.Copy(all, t.losses)
+
+	return all
 }
 
 func (t *tally) snapshot() map[counter]int {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 // token is a login or a lock: a key that only the cache has, so that its loss cannot be made good.
@@ -39,14 +39,14 @@ func newTokens(kind kind, prefix string, count int) []token {
 func (t *token) key() string {
 	if t.prefix != "" {
 		const generations = 1 << 24
-		return t.prefix + workload.SessionID(t.number*generations+t.generation)
+		return t.prefix + dataset.SessionID(t.number*generations+t.generation)
 	}
 	return fmt.Sprintf("%s:%d:%d", t.kind, t.number, t.generation)
 }
 
 // crawl stores a session that looks like a login, and that nobody asks for again.
 func (a *application) crawl(ctx context.Context) error {
-	key := a.sessionPrefix() + workload.SessionID(-int(a.crawls.Add(1)))
+	key := a.sessionPrefix() + dataset.SessionID(-int(a.crawls.Add(1)))
 	if _, err := a.storeLogin(key, true).send(ctx, a.client); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -10,7 +11,8 @@ import (
 
 // turnOver sends the application's requests at top speed, until the values that missed add up to the memory of
 // the cluster. What a full cache then holds is the choice of its eviction policy, and no longer that of the warming.
-func (a *application) turnOver(ctx context.Context) error {
+// Those for rows go in pipelines, since a gigabyte takes millions.
+func (a *application) turnOver(ctx context.Context, seeds []string) (missed int, err error) {
 	const (
 		callers = 64
 		// A cache with free memory hardly misses, so it would never get there.
@@ -38,21 +40,31 @@ func (a *application) turnOver(ctx context.Context) error {
 	defer running.Wait()
 	defer close(queue)
 
-	for ctx.Err() == nil {
-		missed := int(a.rows.missed.Load())
-		if missed >= wanted {
-			break
-		}
+	client := connect(seeds, batchTimeout)
+	defer client.Close()
+
+	for missed < wanted {
 		if requests.count > mostRequestsForAMiss*wanted {
-			return fmt.Errorf("-turnover needs %d misses, but %d requests had only %d; lower -fits", wanted, requests.count, missed)
+			return missed, fmt.Errorf("-turnover needs %d misses, but %d requests had only %d; lower -fits", wanted, requests.count, missed)
 		}
 
+		var forRows []request
 		for range batchSize {
-			queue <- requests.next()
+			if r := requests.next(); r.kind == row || r.kind == overwrite {
+				forRows = append(forRows, r)
+			} else {
+				queue <- r
+			}
 		}
+
+		misses, err := a.pipeRows(ctx, client, forRows)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return missed, err
+		}
+		missed += misses
 	}
 
-	return ctx.Err()
+	return missed, nil
 }
 
 // age turns the memory over, with the sessions and locks in it. Their losses meanwhile count for no period.
@@ -66,10 +78,9 @@ func (r *run) age(ctx context.Context) error {
 	if err := r.inspect(ctx, r.app.prepare); err != nil {
 		return err
 	}
-	if err := r.app.turnOver(ctx); err != nil {
+	if _, err := r.app.turnOver(ctx, r.cluster.Addrs()); err != nil {
 		return err
 	}
-	r.result.Turnover = r.app.tally.snapshot()
 
 	if err := r.cluster.Settle(ctx); err != nil {
 		return err

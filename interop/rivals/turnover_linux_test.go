@@ -5,25 +5,24 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 func TestTurnoverEndsOnlyWhenTheMissesFillTheMemory(t *testing.T) {
 	t.Parallel()
-	cluster, err := drill.StartValkey(t.Context(), drill.Layout{Binary: redistest.Program(t, rival), Machines: 3, Memory: 32 << 20})
+	cluster, err := machines.StartValkey(t.Context(), machines.Layout{Binary: redistest.Program(t, rival), Machines: 3, Memory: 32 << 20})
 	must(t, err)
 	defer cluster.Close()
 
 	// The application is told of 1 MiB, which is 128 values.
-	turnOver := func(values int) (missed int64, err error) {
+	turnOver := func(values int) (missed int, err error) {
 		s := setting{Seed: 1, Machines: 1, Memory: 1, Rows: values, RowSize: 8 << 10, Logins: 10, Locks: 10, Timeout: time.Minute}.drawn()
 		s.Writes = 0
 		app := newApplication(&s, cluster.Addrs())
 		defer app.close()
 
-		err = app.turnOver(t.Context())
-		return app.rows.missed.Load(), err
+		return app.turnOver(t.Context(), cluster.Addrs())
 	}
 
 	if missed, err := turnOver(100_000); err != nil || missed < 128 {

@@ -62,25 +62,13 @@ func (a *application) fill(ctx context.Context, seeds []string) error {
 func (a *application) warm(ctx context.Context, seeds []string, requests *requests) error {
 	client := connect(seeds, batchTimeout)
 	defer client.Close()
-	pipeline := client.Pipeline()
 
+	reads := make([]request, batchSize)
 	for range a.Warm / batchSize {
-		var numbers [batchSize]int
-		var answers [batchSize]*redis.StringCmd
-		for i := range numbers {
-			numbers[i] = requests.row()
-			answers[i] = pipeline.Get(ctx, a.rows.key(numbers[i]))
+		for i := range reads {
+			reads[i] = request{kind: row, number: requests.row()}
 		}
-		if err := execute(ctx, pipeline); err != nil {
-			return err
-		}
-
-		for i, number := range numbers {
-			if errors.Is(answers[i].Err(), redis.Nil) {
-				_ = a.rows.fill(ctx, pipeline, number) // the pipeline has the error
-			}
-		}
-		if err := execute(ctx, pipeline); err != nil {
+		if _, err := a.pipeRows(ctx, client, reads); err != nil {
 			return err
 		}
 	}
@@ -96,6 +84,37 @@ func (a *application) warm(ctx context.Context, seeds []string, requests *reques
 	showing.Wait()
 
 	return ctx.Err()
+}
+
+// pipeRows sends requests for rows in one pipeline, and the values that missed in a second. The checker takes each
+// write for done as it is queued, so calls must not overlap with any other request for rows.
+func (a *application) pipeRows(ctx context.Context, client *redis.ClusterClient, batch []request) (misses int, err error) {
+	pipeline := client.Pipeline()
+
+	// The pipeline has the errors of what is queued.
+	answers := make([]*redis.StringCmd, len(batch))
+	for i, r := range batch {
+		switch {
+		case r.kind == overwrite:
+			_ = a.rows.fill(ctx, pipeline, r.number)
+		case r.deletes:
+			_ = a.rows.remove(ctx, pipeline, r.number)
+		default:
+			answers[i] = pipeline.Get(ctx, a.rows.key(r.number))
+		}
+	}
+	if err := execute(ctx, pipeline); err != nil {
+		return 0, err
+	}
+
+	for i, answer := range answers {
+		if answer != nil && errors.Is(answer.Err(), redis.Nil) {
+			_ = a.rows.fill(ctx, pipeline, batch[i].number)
+			misses++
+		}
+	}
+
+	return misses, execute(ctx, pipeline)
 }
 
 // rewarm counts the keys at the start of a period. With -rewarm, it first refills a cluster that has

@@ -15,6 +15,8 @@ import (
 // patience is how long a client waits for replies, counted from its latest request.
 const patience = time.Minute
 
+const usualBuffer = 64 << 10
+
 // Conn is a connection with a pipeline, for one goroutine. While Err is set it does nothing, so that
 // callers check once for many requests.
 type Conn struct {
@@ -27,19 +29,28 @@ type Conn struct {
 }
 
 // Dial connects.
-func Dial(addr string) *Conn { return DialWith(addr, 64<<10, nil) }
+func Dial(addr string) *Conn { return DialWith(addr, usualBuffer, nil) }
 
 // DialWith connects with a read buffer of so many bytes. With TLS, the first request makes the handshake.
 func DialWith(addr string, buffer int, secure *tls.Config) *Conn {
-	socket, err := net.DialTimeout("tcp", addr, patience)
-	if err != nil {
-		return &Conn{Err: err}
+	c := &Conn{in: bufio.NewReaderSize(nil, buffer)}
+	c.redial(addr, secure)
+
+	return c
+}
+
+// redial replaces the connection, and keeps the buffers.
+func (c *Conn) redial(addr string, secure *tls.Config) {
+	c.Close()
+	c.socket, c.Err = net.DialTimeout("tcp", addr, patience)
+	if c.Err != nil {
+		return
 	}
 
 	if secure != nil {
-		socket = tls.Client(socket, secure)
+		c.socket = tls.Client(c.socket, secure)
 	}
-	return &Conn{socket: socket, in: bufio.NewReaderSize(socket, buffer)}
+	c.in.Reset(c.socket)
 }
 
 // Close ends the connection, if there is one.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
 // Machine describes where a benchmark ran.

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -36,4 +37,11 @@ func moveTo(cores []string) error {
 		return fmt.Errorf("taskset: %w %s", err, out)
 	}
 	return nil
+}
+
+// letServersFallAsleep gives them time to go back to sleep after their last reply. The kernel advances the
+// CPU clock of a running thread only at each tick, which may be longer than a whole turn.
+func letServersFallAsleep() {
+	pause := unix.NsecToTimespec(int64(100 * time.Microsecond))
+	_ = unix.Nanosleep(&pause, nil) // Go's timers would take a millisecond
 }

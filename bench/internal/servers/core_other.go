@@ -8,3 +8,5 @@ import "errors"
 func ReserveCore() (core string, release func() error, err error) {
 	return "", nil, errors.New("giving the servers a processor of their own needs Linux")
 }
+
+func letServersFallAsleep() {}

@@ -81,7 +81,7 @@ func (s *redisSystem) launch(ctx context.Context, n node) (*node, error) {
 		"--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf", "--cluster-node-timeout", "5000",
 		"--cluster-require-full-coverage", "no", "--save", "", "--appendonly", "no", "--daemonize", "no",
 		"--maxmemory", s.o.MaxMemory, "--maxmemory-policy", "allkeys-lru"}
-	return s.run(ctx, n, s.server, append(args, n.flags...)...)
+	return s.run(ctx, n, s.server, args...)
 }
 
 // cli runs redis-cli; what it prints is the error when it fails.

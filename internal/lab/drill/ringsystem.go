@@ -77,7 +77,7 @@ func (s *ringSystem) launch(ctx context.Context, n node, seeds []string, more ..
 	if n.front != nil {
 		args = append(args, "--advertise", n.addr, "--source-addr", n.front.source)
 	}
-	return s.run(ctx, n, s.binary, slices.Concat(args, more, n.flags, s.o.Args)...)
+	return s.run(ctx, n, s.binary, slices.Concat(args, more, s.o.Args)...)
 }
 
 // open puts every second client on the single node's side of a split.

@@ -51,17 +51,11 @@ type node struct {
 	listen string // where the process listens, behind any cut
 	dir    string // its own directory
 	proc   *proc.Process
-	front  *front   // nil without a faulty network
-	flags  []string // its own, which override those that all nodes have
-
-	machine int // its number among Machines
-	brake   *brake
+	front  *front // nil without a faulty network
 }
 
 // nodeSet is what the systems have in common: directories, processes, and a way to ask nodes.
 type nodeSet struct {
-	verdict string // what deaths counts in the logs
-
 	o    *Options
 	root string // directory of this system
 	// procs has the processes of list, and those on their way into it.
@@ -69,19 +63,17 @@ type nodeSet struct {
 	ask   *fleet.Inspector
 	net   *network // nil if the nodes reach each other directly
 
-	mu    sync.Mutex
-	list  []*node
-	dead  int           // deaths logged by processes that have exited
-	spent time.Duration // their CPU
+	mu   sync.Mutex
+	list []*node
+	dead int // deaths logged by processes that have exited
 }
 
 const (
 	askTimeout  = 10 * time.Second
 	askEvery    = 100 * time.Millisecond // questions cost the nodes time
 	settleLimit = 3 * time.Minute
-	leaveLimit  = 5 * time.Minute      // for a drain
-	deadLine    = "peer is dead"       // what a node logs when it declares a peer dead
-	failingLine = "as failing (quorum" // the same of Valkey
+	leaveLimit  = 5 * time.Minute // for a drain
+	deadLine    = "peer is dead"  // what a node logs when it declares a peer dead
 )
 
 func newNodeSet(o *Options) (*nodeSet, error) {
@@ -93,7 +85,7 @@ func newNodeSet(o *Options) (*nodeSet, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(root))
 	}
-	return &nodeSet{o: o, root: root, procs: procs, ask: procs.Ask, verdict: deadLine}, nil
+	return &nodeSet{o: o, root: root, procs: procs, ask: procs.Ask}, nil
 }
 
 // nodes returns the running nodes, oldest first.
@@ -130,7 +122,7 @@ func (f *nodeSet) run(ctx context.Context, n node, binary string, args ...string
 	if f.o.Nice > 0 {
 		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
 	}
-	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: f.verdict}
+	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: deadLine}
 	if n.front != nil {
 		spec.Started = func(int) error { return n.front.raise() }
 	}
@@ -139,7 +131,6 @@ func (f *nodeSet) run(ctx context.Context, n node, binary string, args ...string
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	n.brake = new(brake)
 	f.list = append(f.list, &n)
 	return &n, nil
 }
@@ -159,7 +150,6 @@ func (f *nodeSet) kill(n *node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.dead += n.proc.Counted()
-	f.spent += n.proc.Usage().CPU
 	f.list = slices.DeleteFunc(f.list, func(o *node) bool { return o == n })
 }
 

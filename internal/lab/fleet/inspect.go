@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
-	"github.com/ringcache/ringcache/internal/transport/certs"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -23,23 +21,6 @@ type Inspector struct{ router *respclient.Router }
 func NewInspector(timeout time.Duration) (*Inspector, error) {
 	router, err := respclient.NewRouter(respclient.RouterOptions{Manual: true, Timeout: timeout, NoRetry: true})
 	return &Inspector{router}, err
-}
-
-// UseTLS makes later questions use a self-signed certificate, which the nodes must show too.
-func (in *Inspector) UseTLS(cert, key string) error {
-	store, err := certs.Load(certs.Files{Cert: cert, Key: key, CA: cert}, time.Now, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return err
-	}
-
-	conn := respclient.Options{Dialer: store.Dialer(new(net.Dialer)), DialTimeout: in.router.Timeout()}
-	router, err := respclient.NewRouter(respclient.RouterOptions{Conn: conn, Manual: true, Timeout: in.router.Timeout(), NoRetry: true})
-	if err == nil {
-		in.Close()
-		in.router = router
-	}
-
-	return err
 }
 
 // Close closes all connections.

@@ -30,8 +30,6 @@ type Spec struct {
 	Started func(pid int) error
 	// Count is a text: Counted tells how many lines of the output have it.
 	Count string
-	// KeepEnv passes the RINGCACHE_ variables on, which would configure a node.
-	KeepEnv bool
 	// Env has further variables, as NAME=value.
 	Env []string
 	// NoWait makes Start return before the port answers.
@@ -59,11 +57,7 @@ type Group struct {
 func (g *Group) Start(ctx context.Context, s Spec) (*Process, error) {
 	p := &Process{Addr: s.Addr, group: g, cmd: exec.Command(s.Binary, s.Args...), log: tail{count: s.Count}, done: make(chan struct{})}
 	p.cmd.Dir = s.Dir
-	p.cmd.Env = environment()
-	if s.KeepEnv {
-		p.cmd.Env = os.Environ()
-	}
-	p.cmd.Env = append(p.cmd.Env, s.Env...)
+	p.cmd.Env = append(environment(), s.Env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
 	p.cmd.SysProcAttr = dieWithParent()
 	if err := g.run(p); err != nil {
@@ -176,6 +170,16 @@ func (p *Process) Wait(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("node %s still runs: %w", p.Addr, ctx.Err())
+	}
+}
+
+// Ended returns how the process has ended, or nil while it runs.
+func (p *Process) Ended() *os.ProcessState {
+	select {
+	case <-p.done:
+		return p.cmd.ProcessState
+	default:
+		return nil
 	}
 }
 

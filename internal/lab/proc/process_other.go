@@ -2,11 +2,6 @@
 
 package proc
 
-import (
-	"syscall"
-	"time"
-)
+import "syscall"
 
 func dieWithParent() *syscall.SysProcAttr { return nil }
-
-func exactCPU(int) time.Duration { return 0 }

@@ -168,7 +168,7 @@ func (c *loadConn) add(r loadRequest) {
 	} else {
 		size := e.o.MinValue
 		if more := e.o.MaxValue - size; more > 0 {
-			size += int(mix(uint64(r.key)^uint64(r.due)) % uint64(more+1))
+			size += int(Mix(uint64(r.key)^uint64(r.due)) % uint64(more+1))
 		}
 		head := "*3\r\n$3\r\nSET\r\n$16\r\n"
 		if e.ttl != "" {

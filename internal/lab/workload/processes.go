@@ -165,7 +165,7 @@ func (f *Processes) Set(ctx context.Context, key string, value []byte, ttl time.
 }
 
 func (f *Processes) route(key string) sdkCache {
-	return f.clients[mix(Hash(key))%uint64(len(f.clients))]
+	return f.clients[Mix(Hash(key))%uint64(len(f.clients))]
 }
 
 // Close ends all clients and processes.

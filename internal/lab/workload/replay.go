@@ -133,7 +133,7 @@ func (r *replayer) feed(ctx context.Context, p *phaseRun, queues []chan []job) e
 			due := time.Duration(float64(i-p.start) / r.o.Rate * float64(time.Second))
 			_ = proc.Pause(ctx, due-time.Since(begin))
 		}
-		w := mix(a.Key) % uint64(len(queues))
+		w := Mix(a.Key) % uint64(len(queues))
 		batches[w] = append(batches[w], job{index: i, Access: a})
 		if r.o.Rate > 0 || len(batches[w]) >= jobBatch {
 			queues[w] <- batches[w]

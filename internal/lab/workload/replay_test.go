@@ -37,7 +37,7 @@ func (f *mapFleet) node(key string) int {
 	for i := range len(key) {
 		h = h*31 + uint64(key[i])
 	}
-	return int(mix(h) % uint64(len(f.nodes)))
+	return int(Mix(h) % uint64(len(f.nodes)))
 }
 
 func (f *mapFleet) Get(_ context.Context, key string) ([]byte, bool, error) {

@@ -55,7 +55,7 @@ func PutDigits(b []byte, n int) {
 func pattern(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
-		b[i] = byte(mix(uint64(i)))
+		b[i] = byte(Mix(uint64(i)))
 	}
 	return b
 }
@@ -64,16 +64,16 @@ func pattern(n int) []byte {
 // value of another key cannot pass for it.
 func stamped(body []byte, object uint64) []byte {
 	value := bytes.Clone(body)
-	binary.BigEndian.PutUint64(value, mix(object))
+	binary.BigEndian.PutUint64(value, Mix(object))
 	return value
 }
 
 func sameValue(got, want []byte, object uint64) bool {
-	return len(got) == len(want) && binary.BigEndian.Uint64(got) == mix(object) && bytes.Equal(got[8:], want[8:])
+	return len(got) == len(want) && binary.BigEndian.Uint64(got) == Mix(object) && bytes.Equal(got[8:], want[8:])
 }
 
-// mix is a bijective finaliser (David Stafford's variant 13 of MurmurHash3's).
-func mix(x uint64) uint64 {
+// Mix is a bijective finaliser (David Stafford's variant 13 of MurmurHash3's).
+func Mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31

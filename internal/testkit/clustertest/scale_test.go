@@ -130,7 +130,7 @@ func (s *meteredSim) measure(name string, event func()) peerTraffic {
 	return s.sent
 }
 
-// With -v and -nodes, this prints the counts of docs/performance/faults.md.
+// With -v and -nodes, this prints what each node sends in a start, a kill and a join.
 func TestMessagesGrewFasterThanTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newMeteredSim(t)

@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 var seedList = flag.String("seeds", "", "the loads to play, such as 3,20-40")
 
 // seeds returns those of the flag, or else the first n.
 func seeds(tb testing.TB, n int) []int {
-	if *names != "" && (!*varied || !slices.Contains(workload.NameKinds, *names)) {
-		tb.Fatalf("-names is %q; it needs -varied, and one of %v", *names, workload.NameKinds)
+	if *names != "" && (!*varied || !slices.Contains(dataset.NameKinds, *names)) {
+		tb.Fatalf("-names is %q; it needs -varied, and one of %v", *names, dataset.NameKinds)
 	}
 
 	list := *seedList

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lab/published"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
 // Bounds of the misses, as multiples of those under the better of LRU and LFU.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/testkit/dataset"
 )
 
 var (
 	varied = flag.Bool("varied", false, "also draw the kind of names, crawlers, and logins of 1 to 20 % of the bytes")
-	names  = flag.String("names", "", "with -varied, fixes how rows are named: "+strings.Join(workload.NameKinds, ", "))
+	names  = flag.String("names", "", "with -varied, fixes how rows are named: "+strings.Join(dataset.NameKinds, ", "))
 )
 
 // site is what -varied adds to a load. The zero value adds nothing.
@@ -31,7 +31,7 @@ func siteOf(seed int) site {
 
 	a := &author{Rand: rand.New(rand.NewPCG(uint64(seed), 2))}
 	return site{
-		names:    cmp.Or(*names, oneOf(a, workload.NameKinds...)),
+		names:    cmp.Or(*names, oneOf(a, dataset.NameKinds...)),
 		logins:   1 + a.IntN(20),
 		crawlers: oneOf(a, 0, 5, 20),
 	}
@@ -47,9 +47,9 @@ func (a *author) spellKey(format string, id int) string {
 	switch {
 	case a.site.names == "":
 	case strings.HasSuffix(format, a.rows.key):
-		return fmt.Sprintf(format, verbatim(workload.Name(a.site.names, id)))
+		return fmt.Sprintf(format, verbatim(dataset.Name(a.site.names, id)))
 	case strings.HasPrefix(format, a.sessions.prefix()):
-		return fmt.Sprintf(format, verbatim(workload.SessionID(id)))
+		return fmt.Sprintf(format, verbatim(dataset.SessionID(id)))
 	}
 
 	return fmt.Sprintf(format, id)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
-	"github.com/ringcache/ringcache/internal/lab/published"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/published"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )

@@ -1,4 +1,4 @@
-"""Stops PostgreSQL under five frameworks, and prints the tables of docs/performance/grace.md.
+"""Stops PostgreSQL under five frameworks, and prints what each call gains from grace.
 
 RINGCACHE is the binary, NODE the address of a node, and WEB a free port. DOWN shortens the outage.
 
