@@ -12,6 +12,10 @@ work=$PWD/bin/results
 results=$PWD/docs/performance/results
 [ -z "${TRIAL:-}" ] || results=$work/trial
 
+# A node would refuse this variable as an unknown setting.
+traces=${RINGCACHE_TRACES:-}
+unset RINGCACHE_TRACES
+
 refuse() {
     echo "$*" >&2
     exit 2
@@ -23,7 +27,7 @@ for name in $chosen; do
     case $name in
     memory | compression) command -v memcached >/dev/null || refuse "$name needs memcached on the PATH." ;;
     proxy) command -v nutcracker >/dev/null || refuse "$name needs twemproxy (nutcracker) on the PATH." ;;
-    hitratio) [ -f "${RINGCACHE_TRACES:-}/oltp.gz" ] || refuse "$name needs RINGCACHE_TRACES=DIR; see bench/README.md." ;;
+    hitratio) [ -f "$traces/oltp.gz" ] || refuse "$name needs RINGCACHE_TRACES=DIR; see bench/README.md." ;;
     esac
 
     case $name in
@@ -119,7 +123,7 @@ study() {
             ARGS="-seeds 41-46 -varied=false -only ringcache,lru,lfu $(brief -seeds 41 -scale 1 -length 10s)"
         ;;
     hitratio)
-        measure server 1 bench hitratio -caches ring-cache,otter,golang-lru -sims=false \
+        measure server 1 bench hitratio -traces "$(realpath "$traces")" -caches ring-cache,otter,golang-lru -sims=false \
             -loads oltp,gli,loop,corda,web07,multi2 $(brief -loads gli)
         ;;
     sdk) measure sdk 1 bench sdk -binary "$ringcache" -sizes 64 $(brief -rounds 2 -calls 400) ;;

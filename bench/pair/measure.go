@@ -44,7 +44,11 @@ func (o *options) takeTurns(setups []setup, l load, secure *tls.Config) ([]sampl
 	for _, s := range setups {
 		pool := loadconn.NewPool(s.front.Addr, l.conns, secure)
 		defer pool.Close()
-		if _, err := pool.Send(slices.Values(fill), 1); err != nil {
+
+		// The first request of a connection makes its TLS handshake, which no turn should pay for.
+		_, fillErr := pool.Send(slices.Values(fill), 1)
+		_, firstErr := pool.Send(slices.Values(slices.Repeat(batches[:1], l.conns)), l.conns)
+		if err := cmp.Or(fillErr, firstErr); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
 
