@@ -30,13 +30,8 @@ const (
 	curveSizes = curve.Sizes
 	curveOwn   = 3 // where the factor is 1
 
-	// The sample has one key for each bytesPerSampled of the limit, within these bounds.
+	// The sample of a full engine has maxSampled keys, whatever its size.
 	minSampled, maxSampled = 1 << 10, curve.MaxKeys
-	bytesPerSampled        = 1 << 10
-	// A node that compresses moves several times as many keys in a restart, for which it needs the heap.
-	// A small one would evict a tenth of its entries to keep a full sample, so it has a sparser one.
-	bytesPerSampledCompressed = 16 << 10
-	minSampledCompressed      = 4 << 10
 	// The models see curveRate requests a second in the long run, and curveBurst beyond that.
 	curveRate  = 20_000
 	curveBurst = 1 << 20
@@ -191,7 +186,7 @@ func (c *curveState) admit(e *Engine, h uint64, now int64) bool {
 	if below == 0 { // EndCurve has come between
 		return false
 	}
-	if c.sample == nil || c.sample.Outlived(now) || c.oversized(e) {
+	if c.sample == nil || c.sample.Outlived(now) {
 		c.sample = curve.New(now)
 		c.mostUsed = 0
 		c.basis = modelBasis{}
@@ -237,25 +232,8 @@ func (c *curveState) fitModels() {
 // mostKeys bounds the sample, which reaches its full size when half of the memory has been in use.
 // If it grew sooner, it would spend time and memory on keys that it has to drop as the engine fills.
 func (c *curveState) mostKeys(e *Engine) int {
-	full := e.fullSample()
 	part := min(2*float64(c.mostUsed)/float64(max(e.allowed(), 1)), 1)
-	return max(int(part*float64(full)), minSampled)
-}
-
-// oversized reports whether the sample has grown before there was a compression rule. Only a new one frees memory.
-func (c *curveState) oversized(e *Engine) bool {
-	return e.Compressing() && int64(c.sample.MostKeys()) > 2*max(e.fullSample(), minSampled)
-}
-
-// fullSample returns the number of sampled keys in a full engine.
-func (e *Engine) fullSample() int64 {
-	limit := e.limit.Load()
-	keys := min(limit/bytesPerSampled, maxSampled)
-	if e.Compressing() {
-		keys = min(keys, max(limit/bytesPerSampledCompressed, minSampledCompressed))
-	}
-
-	return keys
+	return max(int(part*maxSampled), minSampled)
 }
 
 // measureFill learns from a shard of a full engine which part of the limit holds entries. The
@@ -267,10 +245,7 @@ func (c *curveState) measureFill(s *shard) {
 	if c.writes%fillEvery != 0 || !e.Full() {
 		return
 	}
-	charged := s.live + s.keys*indexCharge
-	for i := range s.segs {
-		charged += s.segs[i].held
-	}
+	charged := s.live + s.keys*indexCharge + s.heldBytes()
 	if e.KeepsReplicas() {
 		charged -= int64(float64(charged) * float64(min(e.replicas.bytes.Load(), e.replicaLimit())) / float64(used))
 	}
@@ -291,7 +266,7 @@ func (e *Engine) forgetSample() {
 	c.setThreshold(e, math.MaxUint64)
 }
 
-// EndCurve stops sampling for good, which frees up to 4 MB of the Go heap.
+// EndCurve stops sampling for good, which frees half a megabyte of the Go heap.
 func (e *Engine) EndCurve() {
 	c := &e.curve
 	c.mu.Lock()

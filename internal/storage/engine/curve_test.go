@@ -188,22 +188,3 @@ func TestNearlyEmptyEngineDoesNotSampleEveryKey(t *testing.T) {
 		t.Errorf("%d keys are sampled, want nearly %d", keys, minSampled)
 	}
 }
-
-func TestSampleTookTheHeapOfASmallCompressedNode(t *testing.T) {
-	e, _ := newTest(t, Options{MaxBytes: 16 << 20, Shards: 2, Curve: true, Codec: rowCodec{}})
-	sampledAfterFill := func() int {
-		for i := range 30_000 {
-			mustSet(t, e, slotFor(i), keyFor(i), row(i), 0)
-		}
-		return e.curve.sample.MostKeys()
-	}
-
-	without := sampledAfterFill()
-	e.SetCompressRules(allKeys)
-	with := sampledAfterFill()
-
-	if without <= 2*minSampledCompressed || with > minSampledCompressed || with < minSampledCompressed/2 {
-		t.Errorf("the sample has %d keys without a rule, and %d with one", without, with)
-	}
-	checkSample(t, e)
-}

@@ -85,10 +85,11 @@ type queue struct {
 
 // data is what a shard stores, beside the index.
 type data struct {
-	uses *dictionaryUses // of its compressed records; nil before the first, which is quicker to test than a record
-	live int64           // bytes of live records
-	dead int64           // filled bytes that no live record takes
-	vols int64           // live records with a deadline
+	uses    *dictionaryUses // of its compressed records; nil before the first, which is quicker to test than a record
+	live    int64           // bytes of live records
+	dead    int64           // filled bytes that no live record takes
+	vols    int64           // live records with a deadline
+	soonest int64           // no segment's is before it, so the sweep need not look at them until then
 
 	segs         []segment // 0 is not used
 	freeIDs      []uint32  // of segs
@@ -113,6 +114,18 @@ type data struct {
 // queuedBytes is the memory of all segments.
 func (s *shard) queuedBytes() int64 {
 	return s.queues[small].bytes + s.queues[main].bytes + s.queues[shelter].bytes + s.queues[replicas].bytes + s.queues[vault].bytes
+}
+
+// heldBytes is the sum of segment.held: what the queues count beside their blocks.
+func (s *shard) heldBytes() int64 {
+	held := s.queuedBytes()
+	for q := range s.queues {
+		for _, blocks := range s.queues[q].blocks {
+			held -= int64(blocks) << s.e.arena.BlockShift
+		}
+	}
+
+	return held
 }
 
 func (s *shard) segOf(l loc) uint32 {
@@ -413,6 +426,7 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 			g.vols++
 			s.vols++
 			g.soonest, g.latest = min(g.soonest, d), max(g.latest, d)
+			s.soonest = min(s.soonest, d)
 		}
 		if r.typ() != TypeString || r.paged() {
 			s.countTyped(g, r, size, 1)

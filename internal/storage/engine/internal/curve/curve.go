@@ -19,10 +19,11 @@ import (
 
 const (
 	// Sizes is the number of models, and MaxKeys the most keys that the caller may let a Sample have.
+	// Eight times as many keys move the curve by a point, and cost a small node a twentieth of its CPU.
 	Sizes   = 7
-	MaxKeys = 1 << 15
+	MaxKeys = 1 << 12
 
-	sampleHeads = 1 << 13
+	sampleHeads = 1 << 12
 	// Deadlines are counted in units of so many ms from the beginning of the sample, which is
 	// replaced after sampleLife ms, long before they could overflow.
 	sampleUnit = 16
