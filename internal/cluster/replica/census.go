@@ -17,6 +17,8 @@ const (
 	// idleRest the same if that takes a Batch of its own.
 	censusRest = 5_000
 	idleRest   = 30_000
+	// censusChanges is how many values bring a census about sooner.
+	censusChanges = 1024
 	// censusBlur is the part of the keys, as a divisor, that a busy receiver may seem to lack without lacking any.
 	censusBlur = 128
 	// readsHalfLife is after how many ms a sampled read counts half.
@@ -46,6 +48,9 @@ type census struct {
 	own   KeyCount // the owner's entries then
 	lacks bool     // the receiver had fewer
 	reads int64    // that the sample in the present Batch stands for
+
+	slots      handoff.Set // that it has counted
+	sentAtBeat uint64      // target.sent when one was last due
 }
 
 // recentReads are sums in which old reads count less and less.
@@ -140,14 +145,23 @@ func (t *target) addCensus(w *writer) {
 		return
 	}
 
+	// Counting takes both nodes a look at each slot. While a few writes go on, it would find the same shares.
+	t.mu.Lock()
+	used := t.slots[copyInSync].Set
+	same := used == c.slots && !t.slots.any(copyWaits) && !t.refill.underWay()
+	t.mu.Unlock()
+
+	going := sent != c.sentAtBeat
+	c.sentAtBeat = sent
+	if same && going && !c.quiet && sent-c.sent < censusChanges && w.b.Sent-c.at < censusRest {
+		return
+	}
+
+	c.slots = used
 	c.at = w.b.Sent
 	c.sent = sent
 	c.quiet = quiet
 	c.own = KeyCount{}
-
-	t.mu.Lock()
-	used := t.slots[copyInSync].Set
-	t.mu.Unlock()
 
 	p := t.s.plan.Load()
 	var firsts [slotBitmapBytes]byte

@@ -173,3 +173,55 @@ func TestRefillTellsItsProgress(t *testing.T) {
 		}
 	})
 }
+
+func TestFewReadsHadAllKeysWalkedEveryTenSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSharingTest(t, StreamOptions{}, 0.25)
+		defer s.close()
+		if err := s.to.SetMaxBytes(2 << 20); err != nil {
+			t.Fatal(err)
+		}
+		s.store("hot", 100, strings.Repeat("v", 150))
+		s.plan()
+		s.wait(1)
+		s.store("cold", 12_000, strings.Repeat("v", 150))
+		s.streams.Wait(t.Context(), 1, Mark{})
+
+		// A walk notes at how many hits it began.
+		walkedAt := func() int64 {
+			synctest.Wait()
+			return s.streams.plan.Load().receivers[0].heat.walkedHits
+		}
+		readFor := func(seconds int) {
+			for range seconds {
+				s.read("cold", 100)
+				<-time.After(time.Second)
+			}
+		}
+
+		readFor(30)
+		before := walkedAt()
+		lacking := 100 - s.copied("hot", 100)
+
+		// Touches are in no sample of hits, so only a round can bring these copies back.
+		for i := range 100 {
+			tx := s.from.LockAny(uint16(i % jobSlots))
+			tx.Touch(fmt.Append(nil, "hot", i))
+			tx.Unlock()
+		}
+		readFor(15)
+		if copied := s.copied("hot", 100); lacking < 50 || copied != 100 {
+			t.Errorf("%d of 100 keys lacked a copy, and %d have one after their use", lacking, copied)
+		}
+
+		readFor(40)
+		if walkedAt() != before {
+			t.Error("a round has walked 12,000 keys for 8,500 reads")
+		}
+
+		readFor(60)
+		if walkedAt() == before {
+			t.Error("no round has walked the keys, though there was a read for each")
+		}
+	})
+}

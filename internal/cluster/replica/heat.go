@@ -17,6 +17,9 @@ import (
 // before. The receiver answers which of them it lacks although they are hot enough, and those are copied
 // again. Elsewhere the round sends the engine's heat map of each slot.
 //
+// The work follows the reads. Between two rounds no time passes for the copies, so without reads there need be none.
+// And most rounds of lists look only at the keys that were used (uses.go).
+//
 // All receivers share one budget, and one with much room is told nothing.
 
 const (
@@ -29,12 +32,16 @@ const (
 	// maxMapped is up to how many keys a slot has a heat map: changes would wait too long behind a larger one.
 	maxMapped = 1 << 14
 
-	// keysPerRead is how many keys of a round one read pays for.
+	// keysPerRead is how many keys of the node a read pays for until the next round is due. In a busy cache, heat
+	// that is ten seconds old would say little.
 	keysPerRead = 4
-	// roundEvery is after how many ms a round begins that reads have not paid for, and ageEvery the
-	// same for one that only ages the copies.
+	// walkedPerRead is the same until a round walks all keys although it need not. That finds those which have become
+	// logins or locks to the engine, and keeps idle times from wrapping.
+	walkedPerRead = 1
+	// roundEvery is after how many ms a round begins that reads have not paid for.
 	roundEvery = 10_000
-	ageEvery   = 60_000
+	// mappedPerMilli bounds the keys that such rounds of maps look at.
+	mappedPerMilli = 1
 	// Such rounds take at most one part in so many of the time: with few reads, and with none.
 	quietRounds  = 12
 	unreadRounds = 40
@@ -46,10 +53,15 @@ type heatPass struct {
 	wanted wantedKeys
 	warm   handoff.Set // slots whose last map named a key
 
-	taken bool  // the receiver takes heat maps
-	due   bool  // it has copies that came without their heat
-	hits  int64 // of the engine when it began
-	keys  int64 // that it has looked at
+	// A round that does not walk has all its uses, sorted, and those of walk.group that it has yet to list.
+	walks         bool
+	uses, ofGroup []engine.Use
+
+	taken      bool  // the receiver takes heat maps
+	due        bool  // it has copies that came without their heat
+	hits       int64 // of the engine when it began
+	walkedHits int64 // the same of the last round that walked
+	keys       int64 // that that one has looked at
 
 	// In ms:
 	began, ended int64
@@ -60,22 +72,45 @@ type heatPass struct {
 // lists reports whether the receiver is told heat by lists, and with each value.
 func (t *target) lists() bool { return t.s.eng.KeepsReplicas() && t.measures.Load() }
 
+func (h *heatPass) underWay() bool { return h.walk.underWay() || len(h.ofGroup) > 0 }
+
 // allowHeat begins a round if there is anything to tell.
 func (t *target) allowHeat() {
 	h := &t.heat
-	if !h.taken || h.walk.underWay() || (t.appetite.Roomy && !t.hasRoomAgain()) {
+	t.s.dealUses()
+	if !h.taken || h.underWay() {
 		return
 	}
 
 	hits := t.s.eng.Hits()
 	now := t.s.eng.Now()
-	if !h.due && !t.roundIsDue(hits-h.hits, now) {
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if t.appetite.Roomy && !t.hasRoomAgain() {
+		t.used = pendingUses{}
+		return
+	}
+	if !h.due && !t.roundIsDue(hits-h.hits, now) && len(t.used.uses) < t.mostUses()/2 {
 		return
 	}
 
-	t.mu.Lock()
+	paid := (hits-h.walkedHits)*walkedPerRead >= h.keys*int64(t.s.receivers())
+	h.walks = paid || h.due || !t.used.complete || t.listsAll()
 	h.walk.todo = t.slots[copyFills]
-	t.mu.Unlock()
+
+	spent := h.uses
+	h.uses = t.used.uses
+	t.used = pendingUses{uses: spent[:0], complete: t.lists()}
+
+	if h.walks {
+		h.walkedHits = hits
+		h.keys = 0
+	} else {
+		slices.Sort(h.uses)
+		h.uses = slices.Compact(h.uses)
+	}
 
 	h.since = h.began
 	if h.due {
@@ -85,8 +120,10 @@ func (t *target) allowHeat() {
 	h.due = false
 	h.hits = hits
 	h.began = now
-	h.keys = 0
 }
+
+// listsAll tells whether a round has to name the unused keys too. An earlier release ages no copy by itself.
+func (t *target) listsAll() bool { return !t.steady.Load() || t.hasRoomAgain() }
 
 // hasRoomAgain tells whether the receiver lacks keys that it could hold by now.
 func (t *target) hasRoomAgain() bool {
@@ -94,29 +131,30 @@ func (t *target) hasRoomAgain() bool {
 }
 
 // roundIsDue keeps the cost of rounds in proportion to the node's reads since the last one began. Without
-// reads, lists still have to age the copies, and to use memory that has become free.
+// reads, lists still have to use memory that has become free.
 func (t *target) roundIsDue(reads, now int64) bool {
 	h := &t.heat
 	passed := now - h.began
 	took := h.ended - h.began
 
 	switch {
-	case reads != 0:
-		paid := reads*keysPerRead >= h.keys*int64(t.s.receivers())
-		return paid || passed >= max(roundEvery, quietRounds*took)
+	case reads == 0:
+		return t.hasRoomAgain() && passed >= max(roundEvery, unreadRounds*took)
+	case reads*keysPerRead >= h.keys*int64(t.s.receivers()):
+		return true
 	case !t.lists():
-		return false
-	case t.census.lacks:
-		return passed >= max(roundEvery, unreadRounds*took)
+		return passed >= max(roundEvery, h.keys*int64(t.s.receivers())/mappedPerMilli)
+	case h.walks && t.used.complete && !t.listsAll(): // the next one is cheap, however long this one has taken
+		return passed >= roundEvery
 	}
 
-	return passed >= max(ageEvery, unreadRounds*took)
+	return passed >= max(roundEvery, quietRounds*took)
 }
 
 // addHeat adds the next portion of the round if that is due, and returns when to call it again.
 func (t *target) addHeat(w *writer) time.Duration {
 	h := &t.heat
-	if !h.walk.underWay() {
+	if !h.underWay() {
 		return nothingDue
 	}
 
@@ -124,9 +162,12 @@ func (t *target) addHeat(w *writer) time.Duration {
 	now := w.b.Sent
 	if now >= h.next && !h.wanted.any() {
 		var names int
-		if t.lists() {
+		switch {
+		case !h.walks:
+			names = t.listUses(w)
+		case t.lists():
 			names = t.listPortion(w)
-		} else {
+		default:
 			names = t.addHeatMaps(w)
 		}
 
@@ -142,9 +183,7 @@ func (t *target) addHeat(w *writer) time.Duration {
 // listPortion goes on with a round of lists, and returns what that has cost, in names.
 func (t *target) listPortion(w *writer) (names int) {
 	h := &t.heat
-
-	// An earlier release ages no copy by itself, and has to hear of them all.
-	all := !t.steady.Load() || t.hasRoomAgain()
+	all := t.listsAll()
 
 	// Times of access are whole seconds of a coarse clock.
 	recent := uint32(min((w.b.Sent-h.since)/1000+2, math.MaxUint16))

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -54,6 +55,7 @@ type plan struct {
 	want    int         // copies of each slot
 
 	receivers []*target
+	sets      atomic.Pointer[placeSets]
 }
 
 // noPlan has no receivers. As a variable it would add its 100 KB to the binary.

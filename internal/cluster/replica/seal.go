@@ -24,7 +24,7 @@ func (s *Streams) Flush(ctx context.Context, stop func() (births map[uint16]int6
 
 	return idle || s.await(ctx, func(goals map[*target]uint64) bool {
 		for t, goal := range goals {
-			if !sealed[t] && t.reached(goal) != nil {
+			if _, ok := t.reached(goal); ok && !sealed[t] {
 				sealed[t] = true
 				t.queueSeals(births)
 				goals[t] = t.hurry()

@@ -97,9 +97,11 @@ type Streams struct {
 	moved   await.Broadcast // notified at each acknowledgement
 	closed  bool
 
-	lacking       atomic.Uint32 // see fewestHolders
-	filling       atomic.Int32  // see shareOf
-	outdatedBytes atomic.Int64  // overflow.go
+	filling atomic.Int32 // see shareOf
+	dealing sync.Mutex   // guards dealt: uses.go
+	dealt   []engine.Use
+
+	outdatedBytes atomic.Int64 // overflow.go
 	missed        missedChanges
 
 	resyncs, lost           atomic.Uint64

@@ -81,6 +81,7 @@ type target struct {
 
 	resendAt map[dbkey.DB]int64 // ms: when the keys of flushed databases are sent again
 
+	used     pendingUses
 	sample   keyList // reads that it has not been asked about: census.go
 	keys     Share   // at the last census
 	unstored unstored
@@ -136,15 +137,14 @@ func (t *target) resyncLocked(slot uint16) {
 	t.s.resyncs.Add(1)
 }
 
-// reached returns which slots are full, if all changes up to a goal are with the
-// receiver; else nil.
-func (t *target) reached(goal uint64) *handoff.Set {
+// reached returns which slots are full, and whether all changes up to a goal are with the receiver.
+func (t *target) reached(goal uint64) (full handoff.Set, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.queue.acked < goal || t.overflow.pending() {
-		return nil
+		return full, false
 	}
-	return new(t.slots[copyFull].Without(t.partial))
+	return t.slots[copyFull].Without(t.partial), true
 }
 
 func (t *target) figures() TargetFigures {
@@ -292,6 +292,7 @@ func (t *target) answered(b *Batch, answer Ack) {
 // noteOpened begins the refill of a slot. A Batch that opens slots is always asked, so its answer is the next. mu is held.
 func (t *target) noteOpened(slot uint16) {
 	t.owed.add(slot)
+	t.used = pendingUses{}
 	if t.claims.slots.Has(slot) {
 		t.set(slot, copyMends)
 		return

@@ -2,10 +2,8 @@ package replica
 
 import (
 	"context"
-	"maps"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 )
 
@@ -38,7 +36,7 @@ func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, st
 
 func allReached(goals map[*target]uint64) bool {
 	for t, goal := range goals {
-		if t.reached(goal) == nil {
+		if _, ok := t.reached(goal); !ok {
 			return false
 		}
 	}
@@ -87,67 +85,4 @@ func (t *target) hurry() uint64 {
 	}
 
 	return t.awaitedAt
-}
-
-// copies is the result of Wait for what was queued up to the goals.
-func (s *Streams) copies(goals map[*target]uint64, since Mark) (arrived, stored int) {
-	reached := map[*target]*handoff.Set{}
-	for t, goal := range goals {
-		if full := t.reached(goal); full != nil {
-			reached[t] = full
-		}
-	}
-	arrived = s.fewestHolders(reached)
-
-	all := len(reached)
-	maps.DeleteFunc(reached, func(t *target, _ *handoff.Set) bool { return !t.storedAll(since) })
-	if len(reached) == all {
-		return arrived, arrived
-	}
-	return arrived, s.fewestHolders(reached)
-}
-
-// fewestHolders returns at how many of some receivers every served slot is full.
-func (s *Streams) fewestHolders(reached map[*target]*handoff.Set) int {
-	p := s.plan.Load()
-	sets := make([]*handoff.Set, len(p.targets))
-	for i, t := range p.targets {
-		sets[i] = reached[t]
-	}
-	has := func(slot uint16, place int) bool {
-		set := sets[p.slots[slot][place]]
-		return set != nil && set.Has(slot)
-	}
-
-	least := p.want
-	served := false
-
-	// Every waiter comes here at every acknowledgement. The slot that held the last one up most likely still does.
-	first := uint16(s.lacking.Load())
-	for i := range uint16(handoff.MaxSlots) {
-		slot := (first + i) % handoff.MaxSlots
-		if !s.eng.Serving(slot) {
-			continue
-		}
-		served = true
-		n := 0
-		for place := range interimPlace {
-			if has(slot, place) {
-				n++
-			}
-		}
-		// The copies of an interim holder would be the ones to take over.
-		if p.holder(slot, interimPlace) != nil && !has(slot, interimPlace) {
-			n = 0
-		}
-		least = min(least, n)
-		if least == 0 {
-			s.lacking.Store(uint32(slot))
-			return 0
-		}
-	}
-	if !served {
-		return 0
-	}
-	return least
 }

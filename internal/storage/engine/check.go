@@ -51,6 +51,9 @@ func (s *shard) verify() error {
 		if err := cmp.Or(s.verifyDirectory(i), st.verify(s.served(i))); err != nil {
 			return fmt.Errorf("shard %d slot %d: %w", s.id, s.slotNumber(i), err)
 		}
+		if slot := s.slotNumber(i); s.served(i) != (s.e.served[slot/64].Load()>>(slot%64)&1 == 1) {
+			return fmt.Errorf("shard %d slot %d: ServedSlots differs from its serving bit", s.id, slot)
+		}
 		if n != st.keys || bytes != st.bytes {
 			return fmt.Errorf("shard %d slot %d: counts %d keys and %d bytes, holds %d and %d",
 				s.id, s.slotNumber(i), st.keys, st.bytes, n, bytes)
@@ -173,7 +176,7 @@ func (c *checker) verifySegments() error {
 				if c.slot(r.slot()).replica {
 					replicaVols++
 				}
-				if d := c.deadline(r); d < g.soonest && !(c.walkSeg == uint32(id)) || d > g.latest {
+				if d := c.deadline(r); d < c.soonest || d < g.soonest && !(c.walkSeg == uint32(id)) || d > g.latest {
 					return fmt.Errorf("segment %d: a deadline of %d is not within %d and %d", id, d, g.soonest, g.latest)
 				}
 			}

@@ -21,6 +21,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/await"
@@ -94,6 +95,8 @@ type Options struct {
 	CompressRules *CompressRules          // at the start; see SetCompressRules
 	KeyClasses    []keyclass.Class        // at the start; see SetKeyClasses
 	Replicas      int                     // how many copies a key has in the cluster, for the quotas of KeyClasses; 0 = one
+	// ToTick, if not nil, adjusts a pause of the sweeper, so that it shares a wake-up of the process.
+	ToTick func(time.Duration) time.Duration
 	// Compressors is on how many goroutines Compress works while it lags; 0 = one.
 	Compressors int
 	File        string // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
@@ -144,6 +147,8 @@ type Engine struct {
 	replicaCount int                      // Options.Replicas
 	promises     atomic.Pointer[promises] // nil without classes
 	hitSample    hitSample
+	toTick       func(time.Duration) time.Duration // see Options
+	served       [Slots / 64]atomic.Uint64         // the serving bits, for ServedSlots
 
 	curve     curveState
 	displacer displacer
@@ -221,7 +226,7 @@ func New(o Options) (*Engine, error) {
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
 		classes: newClasses(&o), maxKey: o.MaxKey, replicaShare: o.ReplicaShare, lazyRefills: o.LazyRefills, replicaCount: max(o.Replicas, 1),
 		stop: make(chan struct{}), ended: make(chan struct{}),
-		seed: o.Seed, logsDepartures: o.Departures, realTime: o.RealTime, onChange: o.OnChange,
+		seed: o.Seed, logsDepartures: o.Departures, realTime: o.RealTime, toTick: o.ToTick, onChange: o.OnChange,
 	}
 	e.SetMaxValue(o.MaxValue)
 	e.SetMaxCollection(o.MaxCollection)
@@ -417,6 +422,15 @@ func (e *Engine) SetServing(slot uint16, on bool) {
 func (e *Engine) Serving(slot uint16) bool {
 	s, _ := e.at(slot)
 	return s.served(e.place(slot))
+}
+
+// ServedSlots is Serving for all slots, as a bitmap.
+func (e *Engine) ServedSlots() (slots [Slots / 64]uint64) {
+	for i := range slots {
+		slots[i] = e.served[i].Load()
+	}
+
+	return slots
 }
 
 // Now returns the engine's clock in milliseconds.

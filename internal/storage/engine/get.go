@@ -227,7 +227,7 @@ func (e *Engine) findOptimistic(s *shard, c uint32, slot uint16, h uint64, key [
 func (e *Engine) recordAccess(s *shard, version uint64, slot uint16, tag dbTag, h uint64, key []byte, r record, tick uint32) {
 	if s.mu.tryLockAt(version) {
 		r.lo = read32(r.p) // another reader may have noted one
-		r.hit(tick)
+		s.read(r, tick)
 		s.mu.unlockUnchanged()
 		return
 	}
@@ -237,7 +237,7 @@ func (e *Engine) recordAccess(s *shard, version uint64, slot uint16, tag dbTag, 
 	s.mu.spin()
 	s.mu.Lock()
 	if l, r := s.find(slot, tag, h, key); l != 0 {
-		r.hit(tick)
+		s.read(r, tick)
 	}
 	s.unlock()
 }
@@ -286,7 +286,7 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 	if e.hitSample.picks(s.hits) {
 		e.hitSample.add(slot, db, key)
 	}
-	r.hit(e.tick())
+	s.read(r, e.tick())
 	if r.compressed() {
 		deadline = s.deadline(r)
 		if val, ok := s.unlockAndDecode(r, h, key, dst); ok {

@@ -90,13 +90,13 @@ func (s *shard) warm(l loc, r record, h Heat) {
 	}
 }
 
-// Hits counts the reads that found their key: while it stands still, no entry gets hotter by one.
+// Hits counts the reads and touches that found their key: while it stands still, no entry gets hotter by one.
 func (e *Engine) Hits() int64 {
 	hits := e.reads.sum().hits
 	for i := range e.shards {
 		s := &e.shards[i]
 		s.mu.Lock()
-		hits += s.hits
+		hits += s.hits + s.touches
 		s.unlock()
 	}
 	return hits

@@ -61,6 +61,13 @@ func (s *shard) mark(i int, bits uint32, on bool) {
 	}
 	s.cells[i].Store(c)
 	s.sums.valid = false
+
+	slot := s.slotNumber(i)
+	if word, bit := &s.e.served[slot/64], uint64(1)<<(slot%64); c&cellServing != 0 {
+		word.Or(bit)
+	} else {
+		word.And(^bit)
+	}
 }
 
 // blockAt returns the page of slot i of the shard, 0 if it has none or a

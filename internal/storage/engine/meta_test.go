@@ -26,7 +26,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{Engine{}, map[string]string{
 			"now": fresh, "lease": fresh, "observer": fresh, "hash": follows, "seed": kept, "arena": kept, "shards": kept, "mask": follows, "bits": follows,
 			"maxValue": kept, "flattened": kept, "largeValues": fresh, "maxKey": kept, "used": follows, "reads": fresh, "optimistic": fresh, "births": kept, "_": fresh, "ceiling": fresh, "limit": fresh,
-			"deficit": fresh, "windows": fresh, "hasReplicas": fresh, "replicaShare": fresh, "replicaCount": fresh, "promises": follows, "replicas": fresh, "absence": fresh, "lazyRefills": fresh, "hitSample": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
+			"deficit": fresh, "windows": fresh, "hasReplicas": fresh, "replicaShare": fresh, "replicaCount": fresh, "promises": follows, "replicas": fresh, "absence": fresh, "lazyRefills": fresh, "hitSample": fresh, "served": fresh, "toTick": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
 			"closed": fresh, "stop": fresh, "ended": fresh, "background": fresh, "hasSweeper": fresh, "clock": fresh,
 			"realTime": fresh, "dirty": fresh, "wakeSweeper": fresh, "onChange": fresh, "rounds": fresh,
 			"prefixes": fresh, "surveyed": fresh,
@@ -49,9 +49,9 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"counters": fresh, "log": fresh, "checks": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh,
 			"undo": fresh, "pagedState": fresh, "compressState": fresh, "lending": fresh, "windows": fresh,
-			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "onDemand": fresh, "ageing": fresh, "respite": fresh, "book": follows, "vaultVictims": fresh, "rankedBy": fresh}},
+			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "onDemand": fresh, "ageing": fresh, "respite": fresh, "book": follows, "vaultVictims": fresh, "used": fresh, "rankedBy": fresh}},
 		{data{}, map[string]string{
-			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
+			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "soonest": fresh, "begun": kept,
 			"censuses": kept, "uses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "lastingChains": follows, "lastingOverhead": follows, "replaced": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,

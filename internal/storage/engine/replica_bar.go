@@ -10,9 +10,11 @@ const (
 	// A survey reads about surveySegments segments, or more if those have fewer than surveyRecords.
 	surveySegments = 48
 	surveyRecords  = 16 << 10
-	// A survey is repeated after surveyEvery ms, or once 1/surveyChange of the copies has changed.
+	// A survey is repeated once 1/surveyChange of the copies has changed. That part halves with every surveyEvery ms:
+	// the bar also follows the copies' idle times, but slowly if few change.
 	surveyEvery  = 10_000
 	surveyChange = 4
+	surveyAtMost = 6 // such times
 	// refillChange is how many times a refill counts for that. Under an old bar, refills would push out new copies.
 	refillChange = 4
 	// crampedFor is for how many ms after an eviction of copies free memory counts as accidental.
@@ -57,7 +59,8 @@ type replicaSurvey struct {
 // replicaBar returns the grade from which on copies go. The shard lock is held.
 func (s *shard) replicaBar(now int64) rank.Bar {
 	all := &s.e.replicas
-	if now >= all.survey.until.Load() || all.survey.changed.Load() > all.bytes.Load()/surveyChange {
+	overdue := max(now-all.survey.until.Load()+surveyEvery, 0) / surveyEvery
+	if overdue >= surveyAtMost || all.survey.changed.Load() > (all.bytes.Load()/surveyChange)>>overdue {
 		all.survey.until.Store(now + surveyEvery)
 		all.survey.changed.Store(0)
 		bar, tinyBelow := s.surveyReplicas()

@@ -205,6 +205,7 @@ func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found boo
 // has no mark otherwise. The index of a framework's cache is seldom read, and its loss leaves old pages behind.
 //
 // Nor do logins and locks idle. In a busy cache, rows would push their copies out within seconds of their last use.
+// A holder lets all copies age, so both count as used again, and are in the owner's next list too.
 func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
 	g := &s.segs[s.segOf(l)]
 	h := s.heatOf(g, r, tick) &^ rank.Spared
@@ -213,9 +214,16 @@ func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
 	}
 
 	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
+		s.noteUse(r)
+
 		return rank.Spared | h&rank.Promised
 	}
-	if h.Marked() && !h.IsPromised() && h.Idle() > 0 && s.e.hasShareForIdlers() {
+	if !h.Marked() || h.IsPromised() || !s.e.hasShareForIdlers() {
+		return h
+	}
+
+	s.noteUse(r)
+	if h.Idle() > 0 {
 		h -= Heat(h.Idle())
 		if s.e.returns.PartOf(s.familyOf(r)).Late() {
 			h++ // a second: if the share cannot hold them all, the smallest families stay

@@ -378,6 +378,7 @@ func (s *shard) lowerDeadline(g *segment, p unsafe.Pointer, w *write) {
 	}
 	g.soonest, g.latest = min(g.soonest, w.deadline), max(g.latest, w.deadline)
 	s.walkSoonest = min(s.walkSoonest, w.deadline)
+	s.soonest = min(s.soonest, w.deadline)
 }
 
 // append writes the record behind those of the open segment, where there is

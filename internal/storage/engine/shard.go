@@ -51,7 +51,8 @@ type shardState struct {
 	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
-	log changeLog
+	used useList
+	log  changeLog
 	fences
 
 	latches *latchTable // nil until the first
@@ -94,6 +95,7 @@ func (s *shard) init(e *Engine, id int, seed uint64) {
 	s.era = e.now()
 	s.departed.epoch = s.era/1000 - epochLead
 	s.walkSoonest = maxTime
+	s.soonest = minTime // a warm file may bring segments
 	s.txn.s = s
 }
 

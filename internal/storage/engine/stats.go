@@ -13,7 +13,7 @@ import (
 // guards them.
 type counters struct {
 	hits, misses, sets, added int64
-	returned                  int64
+	returned, touches         int64
 	removed                   [EventFlush]int64 // by cause
 }
 
@@ -132,9 +132,7 @@ func (s *shard) refreshSums() {
 
 func (s *shard) addUp() sums {
 	t := sums{valid: true}
-	for i := range s.segs {
-		t.chainBytes += s.segs[i].held
-	}
+	t.chainBytes = s.heldBytes()
 	for i := range s.slots {
 		st := &s.slots[i]
 		t.bytes += st.bytes
@@ -188,7 +186,7 @@ func (e *Engine) StaleShare() float64 {
 	now := e.now()
 	for s := range e.eachShard {
 		all += float64(s.vols)
-		for j := range s.segs {
+		for j := 0; j < len(s.segs) && s.soonest < now; j++ {
 			if g := &s.segs[j]; g.vols > 0 && g.soonest < now {
 				stale += float64(g.vols) * min(1, float64(now-g.soonest)/(float64(g.latest-g.soonest)+1))
 			}

@@ -138,14 +138,21 @@ func (s *shard) sweepRecord(l loc, r record, now int64) int {
 // 0 if there is none. A walk to its end brings that deadline up to date, so
 // none is passed over for ever.
 func (d *data) nextExpiring(now int64) (best uint32) {
-	if d.vols == 0 {
+	if d.vols == 0 || now <= d.soonest {
 		return 0
 	}
+
+	d.soonest = maxTime
 	for id := range d.segs {
-		if g := &d.segs[id]; g.vols > 0 && g.soonest < now {
-			best, now = uint32(id), g.soonest
+		if g := &d.segs[id]; g.vols > 0 && g.soonest < d.soonest {
+			best = uint32(id)
+			d.soonest = g.soonest
 		}
 	}
+	if now <= d.soonest {
+		return 0
+	}
+
 	return best
 }
 

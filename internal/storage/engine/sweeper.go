@@ -16,7 +16,7 @@ func (e *Engine) sweeper() {
 	start := time.Now()
 	p := &pacer{e: e, timer: time.NewTimer(sweepEvery), cpuBudget: cpuBudget{now: func() time.Duration { return time.Since(start) }}}
 	due := int64(minTime) // unless something changes, there is no work until after this time
-	for round := 1; p.sleep(sweepEvery, nil); round++ {
+	for round := 1; p.sleep(e.sweepPause(), nil); round++ {
 		e.rounds.Add(1)
 		e.advanceClock()
 		if round%clockSweeps == 0 {
@@ -33,6 +33,14 @@ func (e *Engine) sweeper() {
 		}
 		e.awaitWork(p, due)
 	}
+}
+
+func (e *Engine) sweepPause() time.Duration {
+	if e.toTick == nil {
+		return sweepEvery
+	}
+
+	return e.toTick(sweepEvery)
 }
 
 // maintain is one round of the sweeper. more says that huge pages are left to be made.
@@ -72,8 +80,8 @@ func (e *Engine) awaitWork(p *pacer, due int64) {
 func (e *Engine) nextDeadline() int64 {
 	due := int64(maxTime)
 	for s := range e.eachShard {
-		if id := s.nextExpiring(due); id != 0 {
-			due = s.segs[id].soonest
+		if s.nextExpiring(due) != 0 {
+			due = s.soonest
 		}
 	}
 	return due

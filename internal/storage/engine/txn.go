@@ -152,7 +152,7 @@ func (t *Txn) count(key []byte, l loc, r record) {
 		t.s.e.hitSample.add(t.slot, t.db, key)
 	}
 	if !t.noTouch {
-		r.hit(t.s.e.tick())
+		t.s.read(r, t.s.e.tick())
 	}
 }
 
@@ -205,7 +205,8 @@ func (t *Txn) Has(key []byte) bool {
 func (t *Txn) Touch(key []byte) bool {
 	l, r := t.live(key)
 	if l != 0 {
-		r.hit(t.s.e.tick())
+		t.s.touches++
+		t.s.read(r, t.s.e.tick())
 	}
 	return l != 0
 }

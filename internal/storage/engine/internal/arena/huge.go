@@ -20,6 +20,8 @@ const (
 	// hugeLooksInVain is how many of those looks may find gaps while writes go on. Each sweep then begins another
 	// round over the same stretches, and a look costs as much as a few requests.
 	hugeLooksInVain = 4
+	// hugeRest is how many of those sweeps then look at nothing. In a full node the same gaps stay.
+	hugeRest = 20
 )
 
 // huge is the state of huge pages.
@@ -27,6 +29,7 @@ type huge struct {
 	sync.Mutex        // held while pages are made or given back; taken before the arena's
 	done       []bool // per huge page: made, or not to be had
 	next, left int    // where nextHuge goes on, and how many it has still to look at
+	resting    int    // see hugeRest
 	off        bool   // the system makes none
 }
 
@@ -43,7 +46,16 @@ func (a *Arena) hugeReady() bool {
 func (a *Arena) MakeHuge(restart bool) (more bool) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
+	if restart && a.huge.resting > 0 {
+		a.huge.resting--
+		a.huge.left = len(a.huge.done)
+		return true
+	}
+
 	for looks, made := 0, 0; a.hugeReady(); looks++ {
+		if restart && looks == hugeLooksInVain && made == 0 {
+			a.huge.resting = hugeRest
+		}
 		if looks == hugeLooks || made == hugePerSweep || (restart && looks-made == hugeLooksInVain) {
 			return true
 		}
