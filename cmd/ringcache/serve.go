@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -89,9 +90,16 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
 		if c.LogFile != "" {
 			defer flushOutput(logqueue.Of(c.Options.Logger))
 		}
+		forgetOtherCommands(cmd)
 		return blameOverrides(serve(cmd.Context(), startLines(cmd, c), c, self), c)
 	}
 	return cmd
+}
+
+// forgetOtherCommands frees their flags and texts: a megabyte of pointers, which every collection would follow.
+func forgetOtherCommands(cmd *cobra.Command) {
+	others := slices.DeleteFunc(slices.Clone(cmd.Root().Commands()), func(other *cobra.Command) bool { return other == cmd })
+	cmd.Root().RemoveCommand(others...)
 }
 
 // blameOverrides adds to a failure to start which values of the file did not apply.

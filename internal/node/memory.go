@@ -33,6 +33,9 @@ const (
 	trackingStep = 8 << 20
 	// From crowdBytes on, pools, connections and the table book ahead: they can grow faster than they are looked at.
 	crowdBytes = 4 << 20
+	// A full node leaves this part of max-memory to garbage, or it would collect all the time.
+	garbageShare = 64
+	mostGarbage  = 16 << 20
 	// receiverBytes is two full batches of replicas. They are booked for mostReceivers at most.
 	receiverBytes = 512 << 10
 	mostReceivers = 12
@@ -88,11 +91,15 @@ func (m *memory) memoryLoop() {
 		footprint.AfterCollections(n.ctx.Done(), m.changed.Notify)
 	}
 
-	for last := int64(-1); await.Sleep(n.ctx, memoryEvery); {
+	var measured time.Time
+	for last := int64(-1); await.Sleep(n.ctx, n.clock.ToTick(memoryEvery)); {
 		changed := len(m.changed) > 0 && await.Receive(n.ctx, m.changed)
 		n.track.Purge()
-		if n.o.WholeProcess {
+		if n.o.WholeProcess && time.Since(measured) >= time.Second { // it reads a file
+			measured = time.Now()
 			m.process.MeasureProgram()
+		}
+		if n.o.WholeProcess {
 			m.bookStanding()
 		}
 
@@ -112,6 +119,13 @@ func (m *memory) bookStanding() {
 	pools := m.n.front.PoolBytes()
 	m.ledger.Set(ledger.Pools, pools, aheadOf(pools, crowdBytes))
 	m.ledger.Set(ledger.Moves, m.moveBytes(m.n.transfer.Figures()), 0)
+
+	// Under a policy that refuses writes, that room would make some fail.
+	var garbage int64
+	if m.n.eng.Evicts() {
+		garbage = min(m.n.eng.MaxBytes()/garbageShare, mostGarbage)
+	}
+	m.ledger.Set(ledger.Garbage, 0, garbage)
 
 	// A burst of writes fills the batches for all receivers at once, sooner than a measure would count them.
 	var batches int64

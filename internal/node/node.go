@@ -184,6 +184,7 @@ func openNode(o Options) (*Node, error) {
 		return nil, err
 	}
 	n.o.Engine.OnChange, n.o.Engine.RealTime = n.memory.changed, o.Now == nil
+	n.o.Engine.ToTick = n.clock.ToTick
 	began := time.Now()
 	if n.eng, err = engine.New(n.withCompression(n.o.Engine)); err != nil {
 		return nil, err

@@ -220,3 +220,38 @@ func TestConnectionsDisplacedMoreThanTheyHeld(t *testing.T) {
 		w.displaces("estimated too high", 7)
 	})
 }
+
+func TestFullNodeWasCollectedEveryTenSeconds(t *testing.T) {
+	for live, most := range map[int64]int{26: 0, 34: 2} { // within the grant, and beyond it
+		inWorld(t, func(w *world) {
+			tenMinutes := func() {
+				for range 60 {
+					w.garbage = 8
+					w.pass(recheckAfter)
+				}
+			}
+			w.Set(Garbage, 0, 16*Step)
+			w.live = live
+			tenMinutes()
+
+			w.collections = 0
+			tenMinutes()
+			if w.collections > most {
+				t.Errorf("%d MiB are live: %d collections were forced, want %d at most", live, w.collections, most)
+			}
+		})
+	}
+}
+
+func TestEntriesGetBackWhatBecomesGarbageAfterALongTime(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.live = 60
+		w.pass(time.Hour)
+		w.displaces("in use", 32)
+
+		w.live = 20
+		w.garbage = 40
+		w.pass(recheckAfter<<mostRechecksInVain + time.Second)
+		w.displaces("garbage", 0)
+	})
+}

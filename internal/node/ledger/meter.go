@@ -11,6 +11,8 @@ const (
 	// recheckAfter is when memory that displaces entries is collected, though nothing says that it
 	// has become garbage. It also bounds the pause.
 	recheckAfter = 10 * time.Second
+	// mostRechecksInVain bounds how often that time doubles while such collections free nothing for the entries.
+	mostRechecksInVain = 5
 	// grace is how long the process may be above its limit, waiting for the next collection, before
 	// garbage counts like everything else.
 	grace = 2 * time.Second
@@ -35,6 +37,7 @@ type meter struct {
 	took      time.Duration // its duration
 	left      int64         // the least that the runtime has held since
 	peak      int64         // the most that buffers have
+	inVain    int           // collections in a row that have left the rest as it was
 
 	unused int64     // by the entries, at the last Balance
 	moved  time.Time // when that last changed; zero before the first
@@ -78,9 +81,12 @@ func (l *Ledger) measure() (patience time.Duration) {
 	room := l.o.Grant + max(l.owed(), l.outside, l.o.Entries.Vacant()) - held
 	givenBack := !l.awaited && min(l.outside, l.excess(0)) > l.owed()
 	// Memory that displaces nothing, and that a collection has found in use, is left alone.
-	doubtful := held > l.o.Grant && (l.o.Entries.Full() || held >= m.left+minGarbage || l.countBuffers() <= m.peak-minGarbage)
+	doubtful := l.beyondGarbageRoom(held) && (l.o.Entries.Full() || held >= m.left+minGarbage || l.countBuffers() <= m.peak-minGarbage)
+	if room < 0 || givenBack || l.countBuffers() <= m.peak-minGarbage || !l.o.Entries.Full() {
+		m.inVain = 0
+	}
 	since := time.Since(m.collected)
-	wanted := room < 0 || givenBack || (doubtful && since >= recheckAfter)
+	wanted := room < 0 || givenBack || (doubtful && since >= recheckAfter<<m.inVain)
 	bulk := m.bulkChanged(l.o.Entries.Unused())
 
 	switch {
@@ -89,7 +95,9 @@ func (l *Ledger) measure() (patience time.Duration) {
 		l.recount() // a sync.Pool keeps its contents for one collection
 		m.tidied = m.unused
 	case wanted && since >= min(pauseFactor*m.took, recheckAfter):
+		before := m.rest
 		l.recount()
+		m.noteRecheck(since, before)
 	case room >= 0:
 		m.found = min(m.found, l.measureRest())
 		m.within = time.Now()
@@ -108,6 +116,23 @@ func (l *Ledger) measure() (patience time.Duration) {
 		return recheckAfter
 	}
 	return roomyEvery
+}
+
+// beyondGarbageRoom reports whether the process holds more than its grant, and not merely garbage that has its room.
+func (l *Ledger) beyondGarbageRoom(held int64) bool {
+	room := l.accounts[Garbage].total()
+
+	return held > l.o.Grant && (held > l.o.Grant+room || l.overGrant() > room)
+}
+
+// noteRecheck makes the next collection on suspicion wait longer, if this one has found the rest as it was.
+func (m *meter) noteRecheck(waited time.Duration, before int64) {
+	if waited < recheckAfter || max(m.found-before, before-m.found) >= minGarbage {
+		m.inVain = 0
+		return
+	}
+
+	m.inVain = min(m.inVain+1, mostRechecksInVain)
 }
 
 // bulkChanged notes what the entries leave unused, and reports whether they have grown or shrunk

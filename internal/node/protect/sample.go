@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -202,7 +203,7 @@ func (s *Service) endEpisode(id keyID, e *episode) {
 		return
 	}
 	if len(t.episodes) == maxEpisodes {
-		t.episodes = t.episodes[1:]
+		t.episodes = slices.Delete(t.episodes, 0, maxEpisodes/16) // in place, or the list would grow anew
 	}
 	t.episodes = append(t.episodes, *e)
 }

@@ -30,6 +30,16 @@ func NewClock(now func() time.Time) *Clock {
 // checkTick from there. They then cost no wake-up of their own.
 func (c *Clock) TickWith(t time.Time) { c.phase.Store(t.UnixNano() % int64(checkTick)) }
 
+// ToTick returns the time until a tick that wakes the process anyway: about d, which divides a second.
+func (c *Clock) ToTick(d time.Duration) time.Duration {
+	wait := c.toTick(d)
+	if wait < d/2 {
+		wait += d
+	}
+
+	return wait
+}
+
 // toTick is await.ToAlignedTick for the ticks of this package.
 func (c *Clock) toTick(d time.Duration) time.Duration {
 	return d - time.Duration(time.Now().UnixNano()-c.phase.Load())%d

@@ -48,6 +48,7 @@ type Tracker struct {
 	hot     map[string]*entry
 	top     []Status // of the last window; replaced, never written
 	reports reports
+	counted map[string]Count // Tick's, kept so that it makes no garbage
 }
 
 // NewTracker returns a tracker with the default rule.
@@ -55,7 +56,7 @@ func NewTracker(o Options) *Tracker {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Tracker{o: o, wake: await.NewSignal(), hot: map[string]*entry{}, reports: newReports()}
+	return &Tracker{o: o, wake: await.NewSignal(), hot: map[string]*entry{}, reports: newReports(), counted: map[string]Count{}}
 }
 
 // minTrigger bounds the alarms that a low threshold causes.
@@ -98,7 +99,8 @@ func (t *Tracker) Tick(counts []Count, total int64) {
 	now := t.o.Now()
 	t.reports.expire(now)
 	measured := t.o.Counts != nil && t.o.Counts()
-	counted := make(map[string]Count, len(counts))
+	counted := t.counted
+	defer clear(counted)
 	for key := range t.hot {
 		counted[key] = Count{Key: key}
 	}
