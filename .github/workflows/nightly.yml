@@ -32,9 +32,13 @@ jobs:
             make: vulncheck
           - name: site
             make: site
+          # The event loops rely on some of the runtime's ways (internal/transport/poller).
+          - name: newest-go
+            make: test-all
+            image: golang:bookworm
     # As in ci.yml.
     container:
-      image: golang:1.26-bookworm
+      image: ${{ matrix.image || 'golang:1.26-bookworm' }}
       options: --init --shm-size 2g --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v5
