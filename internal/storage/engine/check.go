@@ -96,6 +96,9 @@ func (c *checker) verifyPages(held []SlotStats) (pages int, err error) {
 			if hit, _ := c.find(r.slot(), r.tag(), h, c.key(r)); hit != l {
 				err = fmt.Errorf("key %q is not found", c.key(r))
 			}
+			if g.depth() <= c.slotDepth() && c.slot(r.slot()).notIn.has(at.bucket) {
+				err = fmt.Errorf("a walk of its slot would miss key %q", c.key(r))
+			}
 			slot := &held[c.e.place(r.slot())]
 			slot.Keys++
 			slot.Bytes += c.chargeOf(r)

@@ -88,9 +88,13 @@ func (s *shard) eachInPage(maps []HeatMap, fn func(m *HeatMap, s *shard, l loc, 
 		n++
 	}
 	g := e.arena.page(block)
-	g.each(func(_ place, _ byte, l loc) { prefetch(e.arena.At(l, headBytes), 1) }) // their waits overlap
-	g.each(func(_ place, _ byte, l loc) {
-		r := e.arena.record(l)
+
+	var buckets bucketSet
+	for _, m := range maps[:n] {
+		buckets |= s.bucketsOf(g, m.Slot)
+	}
+
+	s.eachIn(g, buckets, func(l loc, r record) {
 		i, wanted := slices.BinarySearchFunc(maps[:n], r.slot(), func(m HeatMap, slot uint16) int { return int(m.Slot) - int(slot) })
 		if wanted && !expired(s.deadline(r), now) && !s.withholdsRecord(r) {
 			fn(&maps[i], s, l, r)

@@ -211,7 +211,8 @@ func (x *index) hasRoom(slot uint16, h uint64) bool {
 // indexInsert links a record; hasRoom was true.
 func (x *index) indexInsert(slot uint16, h uint64, l loc) {
 	g, home, _ := x.pageFor(slot, h)
-	g.insert(home, tagOf(h), l)
+	bucket, _ := g.insert(home, tagOf(h), l)
+	x.noteBucket(slot, bucket)
 }
 
 // indexDelete unlinks a record and joins pages that became sparse.
@@ -307,30 +308,32 @@ func (g page) room(home uint32) bool {
 	return false
 }
 
-// insert puts l in and says whether there was room.
-func (g page) insert(home uint32, tag byte, l loc) bool {
+// insert puts l in and says where, if there was room.
+func (g page) insert(home uint32, tag byte, l loc) (bucket uint32, ok bool) {
 	next := g.next(home)
 	at, near := g.free(home), g.free(next)
 	switch {
 	case at != 0 && bits.OnesCount32(at) >= bits.OnesCount32(near):
+		bucket = home
 		g.put(home, uint32(bits.TrailingZeros32(at)), tag, l)
 	case near != 0:
+		bucket = next
 		g.put(next, uint32(bits.TrailingZeros32(near)), tag, l)
 		*g.displaced(home)++
 	default:
-		for b := g.homes; ; b++ {
-			if b == g.homes+g.stash {
-				return false
+		for bucket = g.homes; ; bucket++ {
+			if bucket == g.homes+g.stash {
+				return 0, false
 			}
-			if f := g.free(b); f != 0 {
-				g.put(b, uint32(bits.TrailingZeros32(f)), tag, l)
+			if f := g.free(bucket); f != 0 {
+				g.put(bucket, uint32(bits.TrailingZeros32(f)), tag, l)
 				*g.stashed(home)++
 				break
 			}
 		}
 	}
 	g.add(1)
-	return true
+	return bucket, true
 }
 
 // place is where a location stands in a page.

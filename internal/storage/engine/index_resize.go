@@ -132,7 +132,7 @@ func (x *index) splitHash(slot int, g page, old uint32, h uint64, block uint32, 
 		if f.h<<prefix>>63 == 1 {
 			to = n
 		}
-		if !to.insert(to.home(f.h, prefix+1), tagOf(f.h), f.l) {
+		if _, ok := to.insert(to.home(f.h, prefix+1), tagOf(f.h), f.l); !ok {
 			orphan(f.l, f.h) // hashes of no even spread: never seen, but nothing may break
 		}
 	}
@@ -271,9 +271,11 @@ func (x *index) mergePages(g, o page, depth uint8) bool {
 	n.setDepth(depth)
 	prefix := x.prefixOf(n)
 	for _, f := range all {
-		if !n.insert(n.home(f.h, prefix), tagOf(f.h), f.l) {
+		bucket, ok := n.insert(n.home(f.h, prefix), tagOf(f.h), f.l)
+		if !ok {
 			return false
 		}
+		x.noteBucket(x.e.arena.record(f.l).slot(), bucket)
 	}
 	copy(view(g.p, 0, x.e.arena.BlockBytes), bytes[:])
 	return true

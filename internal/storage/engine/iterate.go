@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"math/bits"
 	"slices"
 	"unsafe"
 
@@ -110,24 +109,20 @@ func (s *shard) step(slot uint16, at uint64, max int, now int64, visit func(l lo
 	}
 }
 
-// visitSlot is one step over a whole slot that shares its page with others. It reads each bucket
-// once and ends at the slot's last key, which a walk home by home cannot.
+// visitSlot is one step over a whole slot that has a single page. It reads each bucket once, which a walk
+// home by home cannot.
 func (s *shard) visitSlot(g page, slot uint16, now int64, visit func(l loc, r record, h uint64)) (seen int) {
-	keys := int(s.slot(slot).keys)
-	for b := uint32(0); b < g.homes+g.stash && seen < keys; b++ {
-		for taken := g.takenWays(b); taken != 0; taken &= taken - 1 {
-			l := g.loc(b, uint32(bits.TrailingZeros32(taken)))
-			r := s.e.arena.record(l)
-			if r.slot() != slot {
-				continue
-			}
-
-			seen++
-			if !expired(s.deadline(r), now) && !s.withholdsRecord(r) {
-				visit(l, r, s.hashOf(r))
-			}
+	s.eachIn(g, s.bucketsOf(g, slot), func(l loc, r record) {
+		if r.slot() != slot {
+			return
 		}
-	}
+
+		seen++
+		if !expired(s.deadline(r), now) && !s.withholdsRecord(r) {
+			visit(l, r, s.hashOf(r))
+		}
+	})
+
 	return seen
 }
 
@@ -392,44 +387,32 @@ func (x *index) from(slot uint16, at uint64, fn func(l loc, r record, h uint64))
 	return at
 }
 
-// fromHome is from for one home, and returns how many keys there were.
+// fromHome is from for the first home that may have keys of the slot, and returns how many there were.
 func (x *index) fromHome(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64, n int) {
-	g, b, ok := x.pageFor(slot, at<<32)
+	g, home, ok := x.pageFor(slot, at<<32)
 	if !ok {
 		return scanEnd, 0
 	}
+
+	buckets := x.bucketsOf(g, slot)
+	for home+1 < g.homes && buckets&g.bucketsOfHome(home) == 0 {
+		home++
+	}
+
 	prefix := x.prefixOf(g)
-	n = x.visit(g, b, prefix, slot, at, fn)
-	return at&^(1<<(32-prefix)-1) + g.start(b+1, prefix), n
+	g.eachLoc(buckets&g.bucketsOfHome(home), func(l loc) {
+		r := x.e.arena.record(l)
+		if r.slot() != slot {
+			return
+		}
+		if h := x.hashOf(r); h>>32 >= at && g.home(h, prefix) == home {
+			fn(l, r, h)
+			n++
+		}
+	})
+
+	return at&^(1<<(32-prefix)-1) + g.start(home+1, prefix), n
 }
 
 // scanEnd is behind the last position of a slot.
 const scanEnd = 1 << 32
-
-// visit calls fn for the keys of one home at or after a position.
-func (x *index) visit(g page, home uint32, prefix uint8, slot uint16, at uint64, fn func(l loc, r record, h uint64)) (n int) {
-	bucket := func(b uint32) {
-		for taken := g.takenWays(b); taken != 0; taken &= taken - 1 {
-			l := g.loc(b, uint32(bits.TrailingZeros32(taken)))
-			r := x.e.arena.record(l)
-			if r.slot() != slot {
-				continue
-			}
-			h := x.hashOf(r)
-			if h>>32 >= at && g.home(h, prefix) == home {
-				fn(l, r, h)
-				n++
-			}
-		}
-	}
-	bucket(home)
-	if *g.displaced(home) > 0 {
-		bucket(g.next(home))
-	}
-	if *g.stashed(home) > 0 {
-		for b := g.homes; b < g.homes+g.stash; b++ {
-			bucket(b)
-		}
-	}
-	return n
-}

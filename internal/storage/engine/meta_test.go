@@ -62,7 +62,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{queue{}, map[string]string{"newest": follows, "oldest": follows, "bytes": follows, "blocks": follows}},
 		{ghosts{}, map[string]string{"blocks": kept, "sets": kept, "ways": kept}},
 		{slotState{}, map[string]string{
-			"dir": kept, "keys": kept, "bytes": kept, "withheld": fresh, "doubted": fresh, "reserve": fresh, "lent": fresh,
+			"dir": kept, "keys": kept, "bytes": kept, "notIn": fresh, "withheld": fresh, "doubted": fresh, "reserve": fresh, "lent": fresh,
 			"losses": fresh, "winFull": fresh, "win": fresh, "replica": fresh, "replicaVols": fresh, "promoted": fresh}},
 		{directory{}, map[string]string{"depth": kept, "deep": follows, "pages": kept}},
 	} {

@@ -29,7 +29,7 @@ func TestPageFillsAndFinds(t *testing.T) {
 				if !g.room(g.home(f.h, 3)) {
 					break
 				}
-				if !g.insert(g.home(f.h, 3), tagOf(f.h), f.l) {
+				if _, ok := g.insert(g.home(f.h, 3), tagOf(f.h), f.l); !ok {
 					t.Fatal("a page had room and did not take a key")
 				}
 				in = append(in, f)

@@ -26,8 +26,8 @@ const (
 
 const (
 	hotSeconds = 120
-	// passHomes is how many buckets of the index one hold reads: about 50 entries.
-	passHomes = 6
+	// passBuckets is about how many buckets of the index one hold reads: 60 entries.
+	passBuckets = 8
 )
 
 // Passes is how far the passes over one slot have come. The zero value is their beginning.
@@ -125,26 +125,18 @@ func (s *shard) gatherNear(slot uint16, at uint64, v *Visitor) (end uint64) {
 		return scanEnd
 	}
 
-	gather := func(b uint32) {
-		for m := ^g.free(b) & (1<<ways - 1); m != 0; m &= m - 1 {
-			l := g.loc(b, uint32(bits.TrailingZeros32(m)))
-			prefetch(s.e.arena.At(l, headBytes), headBytes)
-			v.near = append(v.near, l)
-		}
+	ofSlot := s.bucketsOf(g, slot)
+	near := g.bucketsOfHome(first)
+	last := first
+	for last+1 < g.homes && bits.OnesCount64(uint64(near&ofSlot)) < passBuckets {
+		last++
+		near |= g.bucketsOfHome(last)
 	}
 
-	last := min(first+passHomes, g.homes) - 1
-	stashed := false
-	for b := first; b <= last; b++ {
-		gather(b)
-		stashed = stashed || *g.stashed(b) > 0
-	}
-	if *g.displaced(last) > 0 && g.next(last) != first {
-		gather(g.next(last))
-	}
-	for b := g.homes; stashed && b < g.homes+g.stash; b++ {
-		gather(b)
-	}
+	g.eachLoc(near&ofSlot, func(l loc) {
+		prefetch(s.e.arena.At(l, headBytes), headBytes)
+		v.near = append(v.near, l)
+	})
 
 	prefix := s.prefixOf(g)
 

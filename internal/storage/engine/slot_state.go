@@ -22,6 +22,7 @@ type slotState struct {
 	dir   atomic.Pointer[directory] // of a slot with several pages
 	keys  int64                     // entries
 	bytes int64                     // sum of their charges
+	notIn bucketSet                 // of a shared page; these have none of them: index_buckets.go
 
 	// replica says that the entries are copies of another node's. They are charged to the share of copies,
 	// and no policy picks victims among them: replica.go.
