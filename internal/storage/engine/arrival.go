@@ -70,7 +70,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy
-	} else if a.Lent && !a.Urgent && e.Full() && (e.staysInFile(&a) || !e.hasColder(p, e.worthOfArrival(p, &a))) {
+	} else if a.Lent && !a.Urgent && e.Full() && (e.staysInFile(a.Saved, a.Heat.Worth()) || !e.hasColder(p, e.worthOfArrival(p, &a))) {
 		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
 	}
 	if how != outranked && e.Compressing() {
@@ -110,8 +110,8 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 
 // staysInFile reports whether an arrival is not hot enough to displace anything. What it displaces is gone for good,
 // while it would be back with its node. One read says little: most keys of a full cache have had one.
-func (e *Engine) staysInFile(a *Arrival) bool {
-	return a.Saved && a.Heat.Worth() <= rank.Read && e.KeepsReplicas() && e.shelters()
+func (e *Engine) staysInFile(saved bool, worth int) bool {
+	return saved && worth <= rank.Read && e.KeepsReplicas() && e.shelters()
 }
 
 // queueOfArrival returns the queue of a shaped write that has moved here.

@@ -91,7 +91,7 @@ func (s *shard) eachInPage(maps []HeatMap, fn func(m *HeatMap, s *shard, l loc, 
 
 	var buckets bucketSet
 	for _, m := range maps[:n] {
-		buckets |= s.bucketsOf(g, m.Slot)
+		buckets |= s.beginWalk(g, m.Slot)
 	}
 
 	s.eachIn(g, buckets, func(l loc, r record) {

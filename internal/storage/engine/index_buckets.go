@@ -24,17 +24,31 @@ func (x *index) bucketsOf(g page, slot uint16) bucketSet {
 		return all
 	}
 
-	st := x.slot(slot)
-	if st.keys == 0 {
+	return all &^ x.slot(slot).notIn
+}
+
+// beginWalk is bucketsOf for the first step of a walk. A removal cannot tell whether it was the slot's last key
+// in its bucket. Once that shows, all is counted anew.
+func (x *index) beginWalk(g page, slot uint16) bucketSet {
+	keys := x.slot(slot).keys
+	if keys == 0 {
 		return 0
 	}
 
-	// A removal cannot tell whether it was the slot's last key in its bucket. Once that shows, all is counted anew.
-	if int64(bits.OnesCount64(uint64(all&^st.notIn))) > st.keys+st.keys/2+3 {
+	if buckets := x.bucketsOf(g, slot); g.depth() < x.slotDepth() && int64(bits.OnesCount64(uint64(buckets))) > keys+keys/2+3 {
 		x.findBuckets(g, slot)
 	}
 
-	return all &^ st.notIn
+	return x.bucketsOf(g, slot)
+}
+
+// bucketsFrom is either of those, for a walk that has come to a position.
+func (x *index) bucketsFrom(g page, slot uint16, at uint64) bucketSet {
+	if at == 0 {
+		return x.beginWalk(g, slot)
+	}
+
+	return x.bucketsOf(g, slot)
 }
 
 // findBuckets sets notIn for all slots that share a page with this one.

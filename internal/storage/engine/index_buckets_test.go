@@ -9,7 +9,7 @@ func headersRead(e *Engine, slot uint16) (n int) {
 	defer s.unlock()
 
 	if g, _, ok := s.pageFor(slot, 0); ok {
-		g.eachLoc(s.bucketsOf(g, slot), func(loc) { n++ })
+		g.eachLoc(s.beginWalk(g, slot), func(loc) { n++ })
 	}
 
 	return n

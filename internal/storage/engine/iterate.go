@@ -112,7 +112,7 @@ func (s *shard) step(slot uint16, at uint64, max int, now int64, visit func(l lo
 // visitSlot is one step over a whole slot that has a single page. It reads each bucket once, which a walk
 // home by home cannot.
 func (s *shard) visitSlot(g page, slot uint16, now int64, visit func(l loc, r record, h uint64)) (seen int) {
-	s.eachIn(g, s.bucketsOf(g, slot), func(l loc, r record) {
+	s.eachIn(g, s.beginWalk(g, slot), func(l loc, r record) {
 		if r.slot() != slot {
 			return
 		}
@@ -394,7 +394,7 @@ func (x *index) fromHome(slot uint16, at uint64, fn func(l loc, r record, h uint
 		return scanEnd, 0
 	}
 
-	buckets := x.bucketsOf(g, slot)
+	buckets := x.bucketsFrom(g, slot, at)
 	for home+1 < g.homes && buckets&g.bucketsOfHome(home) == 0 {
 		home++
 	}

@@ -35,6 +35,7 @@ type Passes struct {
 	at     uint64 // the scan position
 	tick   uint32 // when the first began
 	begun  bool
+	merged bool // all entries count as hot
 	tier   Tier
 	colder uint8 // a bit for each later tier of which this pass has met an entry
 
@@ -47,11 +48,18 @@ func (p *Passes) Tier() Tier { return p.tier }
 // Repeat adds a pass that meets all entries that are left, if Visitor.Hotter is set.
 func (p *Passes) Repeat() { *p = Passes{tier: TierCold} }
 
+// Merge lets one pass meet all entries, unless the first has begun. That is cheaper if most are passed over anyway.
+func (p *Passes) Merge() {
+	if !p.begun && p.tier == TierHot {
+		p.merged = true
+	}
+}
+
 // tierOf leaves the marks aside, which can come and go between two passes.
 // Keys of a class go with the first, in case the move is cut short.
 func (p *Passes) tierOf(s *shard, r record) Tier {
 	switch heat := r.heat(false, p.tick); {
-	case heat.Hot(2, hotSeconds), p.promises != nil && p.promises.isKeyClass(p.promises.of(s.e.dbOf(r), s.key(r))):
+	case p.merged, heat.Hot(2, hotSeconds), p.promises != nil && p.promises.isKeyClass(p.promises.of(s.e.dbOf(r), s.key(r))):
 		return TierHot
 	case heat.Used():
 		return TierUsed
@@ -125,7 +133,7 @@ func (s *shard) gatherNear(slot uint16, at uint64, v *Visitor) (end uint64) {
 		return scanEnd
 	}
 
-	ofSlot := s.bucketsOf(g, slot)
+	ofSlot := s.bucketsFrom(g, slot, at)
 	near := g.bucketsOfHome(first)
 	last := first
 	for last+1 < g.homes && bits.OnesCount64(uint64(near&ofSlot)) < passBuckets {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -29,6 +30,8 @@ const (
 	holdsPerRound = 64
 	rest          = time.Millisecond
 
+	// surveyLooks is at how many keys and slots a round of a survey looks.
+	surveyLooks = 4 * holdsPerRound
 	// A survey begins so many ms after it was asked for, when the entries of new slots have arrived.
 	surveyDelay = 5000
 	// maxWait is in ms. The engine's clock need not be the one that timers use.
@@ -65,10 +68,10 @@ type Timer struct {
 	walk survey // belongs to Run
 }
 
-// survey is the progress of a walk over all keys.
+// survey is the progress of a walk over all slots.
 type survey struct {
-	databases []engine.DBStats // that are left
-	cursor    uint64           // in the first of them
+	slots int    // that are left; it goes downwards
+	at    uint64 // the position in the next
 }
 
 // New returns a Timer that changes nothing while frozen reports true, and puts surveys off while
@@ -144,7 +147,7 @@ func (t *Timer) round() int64 {
 		next = min(next, t.queue[0].deadline+1)
 	}
 	switch {
-	case len(t.walk.databases) > 0:
+	case t.walk.slots > 0:
 		return 0
 	case next == never:
 		return never
@@ -181,20 +184,19 @@ func (t *Timer) expire(db engine.DB, key []byte) {
 // survey continues the walk, or begins one that is due.
 func (t *Timer) survey(now int64) {
 	w := &t.walk
-	if len(w.databases) == 0 && t.takeSurvey(now) && t.eng.HasExtended() {
-		w.databases = t.eng.Databases()
+	if w.slots == 0 && t.takeSurvey(now) && t.eng.HasExtended() {
+		w.slots = ring.Slots
 	}
-	if len(w.databases) == 0 {
-		return
-	}
-	db := w.databases[0].DB
-	w.cursor = t.eng.Keyspace(nil).In(db).ScanPages(w.cursor, 4*holdsPerRound, func(key []byte, it engine.Item) {
-		if it.Type == engine.TypeHash {
-			t.expire(db, key)
+
+	expire := func(name []byte) { t.expire(dbkey.Split(name)) }
+	for work := 0; w.slots > 0 && work < surveyLooks; {
+		next, looked, done := t.eng.SomeHashes(uint16(w.slots-1), w.at, expire)
+		work += 1 + looked
+		w.at = next
+		if done {
+			w.slots--
+			w.at = 0
 		}
-	})
-	if w.cursor == 0 {
-		w.databases = w.databases[1:]
 	}
 }
 
