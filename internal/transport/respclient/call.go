@@ -32,11 +32,12 @@ type call struct {
 	armed atomic.Bool // the timer has yet to fire
 	alarm time.Time   // when it does
 
-	solo    bool      // its caller has the time to read the reply itself
-	behind  int       // requests ahead of it when it was sent
-	skip    int       // replies to drop before the one that counts (ASKING's)
-	sent    time.Time // when it was given to the connection
-	breakAt time.Time // an unanswered call this old breaks the connection
+	solo    bool        // its caller has the time to read the reply itself
+	behind  int         // requests ahead of it when it was sent
+	skip    int         // replies to drop before the one that counts (ASKING's)
+	sent    time.Time   // when it was given to the connection
+	breakAt time.Time   // an unanswered call this old breaks the connection
+	space   *resp.Space // for v; nil: that is allocated
 	v       resp.Value
 	err     error
 }
@@ -61,6 +62,7 @@ func (p *callPool) get() *call {
 
 func (c *call) release() {
 	c.solo, c.skip, c.v, c.err = false, 0, resp.Value{}, nil
+	c.space = nil
 	c.calls.pool.Put(c)
 }
 
@@ -71,7 +73,7 @@ func (c *call) finish(v resp.Value, err error) {
 		c.release()
 		return
 	}
-	c.v, c.err = v.Clone(), err
+	c.v, c.err = c.space.Clone(v), err
 	if c.state.CompareAndSwap(pending, finished) {
 		c.signal() // harmless if the call is in its next use already
 		return

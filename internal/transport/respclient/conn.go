@@ -129,11 +129,16 @@ func (c *Conn) Close() error {
 // after Options.StallAfter. Commands that change how replies arrive (SUBSCRIBE,
 // MONITOR, blocking commands, MULTI) must not be sent.
 func (c *Conn) Do(ctx context.Context, req []byte) (resp.Value, error) {
+	return c.doInto(ctx, req, nil)
+}
+
+func (c *Conn) doInto(ctx context.Context, req []byte, space *resp.Space) (resp.Value, error) {
 	if ctx.Err() != nil {
 		return resp.Value{}, endError(ctx, c.addr, false)
 	}
 	until, _ := ctx.Deadline()
 	cl := c.calls.get()
+	cl.space = space
 	if err := c.send(cl, req, until, time.Now(), false); err != nil {
 		cl.release()
 		return resp.Value{}, err

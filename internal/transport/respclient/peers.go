@@ -33,12 +33,17 @@ func NewPeers(o Options) (*Peers, error) {
 // ErrUnavailable (with ErrTimeout at the deadline), ErrShed or ErrClosed, and
 // ErrAuth or ErrMismatch if the handshake failed.
 func (p *Peers) Do(ctx context.Context, addr string, req []byte) (resp.Value, error) {
+	return p.DoInto(ctx, addr, req, nil)
+}
+
+// DoInto is Do with the reply in space. After an error a late reply may still be written there, so it must not be used again.
+func (p *Peers) DoInto(ctx context.Context, addr string, req []byte, space *resp.Space) (resp.Value, error) {
 	for again := true; ; again = false {
 		c, err := p.Conn(ctx, addr)
 		if err != nil {
 			return resp.Value{}, err
 		}
-		v, err := c.Do(ctx, req)
+		v, err := c.doInto(ctx, req, space)
 		if err == nil || !again || kindOf(err) != kindRetired {
 			return v, err
 		}

@@ -224,6 +224,9 @@ func (c *loopConn) moveToWorker() {
 		c.end()
 		return
 	}
+	if c.s.peer && c.bulky > 0 { // or each batch of a move would leave its reply as garbage
+		c.borrowReplyBuffer()
+	}
 	c.s.mayWait = true
 	c.l.workers.run(c)
 }
