@@ -16,6 +16,7 @@ import (
 type Process struct {
 	Paid    func() int64 // bytes of the heap that the entries have made room for by themselves; may be nil
 	program atomic.Int64 // see MeasureProgram
+	shedder
 }
 
 // Held is what the runtime holds, and the resident code above its own grant.
@@ -38,7 +39,7 @@ func (*Process) Growth() int64 {
 // Collect gives back what must not displace entries: garbage, and code that was used once.
 func (p *Process) Collect() {
 	if p.program.Load() > 0 {
-		shedAgain()
+		p.shedAgain()
 		p.MeasureProgram()
 	}
 	debug.FreeOSMemory()

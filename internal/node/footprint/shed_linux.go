@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 )
 
@@ -32,13 +33,19 @@ func ShedProgram() {
 	}
 }
 
-// shedAgain repeats ShedProgram, if that was called. It does not look at the arena.
-func shedAgain() {
-	maps, err := os.Open("/proc/self/maps")
-	if err != nil {
-		return
-	}
-	defer maps.Close()
+// shedder repeats ShedProgram, if that was called before. It does not look at the arena.
+type shedder struct {
+	once    sync.Once
+	divided []mapping // reading them anew would leave as much garbage as a collection frees
+}
+
+func (s *shedder) shedAgain() {
+	s.once.Do(func() {
+		if maps, err := os.Open("/proc/self/maps"); err == nil {
+			defer maps.Close()
+			s.divided = dividedMappings(maps)
+		}
+	})
 
 	pagemap, err := os.Open("/proc/self/pagemap")
 	if err != nil {
@@ -46,7 +53,7 @@ func shedAgain() {
 	}
 	defer pagemap.Close()
 
-	for _, m := range dividedMappings(maps) {
+	for _, m := range s.divided {
 		if m.unchanged(pagemap) {
 			m.advise(syscall.MADV_DONTNEED)
 		}

@@ -77,7 +77,7 @@ func TestCodeThatWasUsedOnceDisplacedEntries(t *testing.T) {
 	if bytes.Count(code, []byte{0}) != size || resident() == 0 {
 		t.Fatal("the file is not resident")
 	}
-	shedAgain()
+	new(shedder).shedAgain()
 	if left := resident(); left != 0 {
 		t.Errorf("%d bytes are still resident", left)
 	}
@@ -90,7 +90,7 @@ func TestCodeThatWasUsedOnceDisplacedEntries(t *testing.T) {
 	protect(syscall.PROT_READ | syscall.PROT_WRITE)
 	code[size/2] = 1
 	protect(syscall.PROT_READ)
-	shedAgain()
+	new(shedder).shedAgain()
 	if code[size/2] != 1 {
 		t.Error("a breakpoint was lost")
 	}

@@ -5,4 +5,6 @@ package footprint
 // ShedProgram does nothing: only on Linux do the program's own pages count against the grant.
 func ShedProgram() {}
 
-func shedAgain() {}
+type shedder struct{}
+
+func (*shedder) shedAgain() {}

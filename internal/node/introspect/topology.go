@@ -103,7 +103,10 @@ func (t *Topology) ranges() []topology.OwnedRange {
 
 // writeSlots writes CLUSTER SLOTS: [first, last, [host, port, id, metadata]].
 func (t *Topology) writeSlots(w *resp.Writer) {
+	const rangeBytes = 100 // with an IPv4 address
+
 	ranges := t.ranges()
+	w.Buf = slices.Grow(w.Buf, len(ranges)*rangeBytes)
 	w.Array(len(ranges))
 	for _, r := range ranges {
 		w.Array(3)

@@ -34,6 +34,7 @@ type Snapshot struct {
 type Packer struct {
 	sum  [sha256.Size]byte
 	data []byte
+	lzw  *lzw.Writer // its table is larger than most snapshots
 }
 
 // Pack encodes a value as JSON and LZW. Deflate would take a megabyte to do it.
@@ -45,9 +46,12 @@ func (p *Packer) Pack(value any) []byte {
 	}
 
 	var b bytes.Buffer
-	w := lzw.NewWriter(&b, lzw.LSB, 8)
-	_, _ = w.Write(text)
-	_ = w.Close()
+	if p.lzw == nil {
+		p.lzw = new(lzw.Writer)
+	}
+	p.lzw.Reset(&b, lzw.LSB, 8)
+	_, _ = p.lzw.Write(text)
+	_ = p.lzw.Close()
 
 	p.sum = sum
 	p.data = bytes.Clone(b.Bytes())
