@@ -122,7 +122,7 @@ func (n *Node) forward(r *request, p *published) bool {
 	}
 	req := resp.AppendCommand(nil, append(all, args...)...)
 	for i := range servers {
-		v, err := n.conns.CallAt(ctx, peer.Control, servers[i].ID, servers[i].Addr(), req)
+		v, err := n.conns.CallAt(ctx, peer.Forwards, servers[i].ID, servers[i].Addr(), req)
 		if err != nil {
 			var le *respclient.Error
 			if errors.As(err, &le) && !le.Sent || readOnly(cmd, args) {
@@ -151,14 +151,15 @@ func readOnly(cmd *command.Command, args [][]byte) bool {
 	return cmd.Flags.Has(command.ReadOnly)
 }
 
-// forwardedWait is how long a forwarded command waits for its keys: RELEASEs share its connection.
+// forwardedWait is how long a forwarded command waits for its keys: others share its connection.
 const forwardedWait = 100 * time.Millisecond
 
 const errCannotForward = "ERR cannot forward this command"
 
 // forwarded answers RC.FORWARD <view hash> [SELECT <db>] <command> <args...>: it executes the
-// command if this node still serves the slot, and never passes it on.
-func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
+// command if this node still serves the slot, and never passes it on. A worker would have to share its
+// processor with the move, so the event loop does what it can.
+func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
 	args = args[2:]
 	var db dbkey.DB
 	if len(args) > 2 && string(args[0]) == "SELECT" {
@@ -172,7 +173,7 @@ func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte
 	}
 	if cmd == nil || cmd.Conn || cmd.Flags.Has(command.Internal) || !exec.Has(cmd.ID) || !cmd.ArityOK(len(args)) {
 		w.Error(errCannotForward)
-		return
+		return true
 	}
 	switch slot, keys := exec.SlotOf(cmd, args); {
 	case keys == exec.NoKeys:
@@ -182,17 +183,37 @@ func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte
 	case cmd.MayWrite() && n.views.tenures.isOut(from, n.View()): // it may have frozen with the write in its hands
 		w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
 	case !n.Refuses(cmd, w):
-		admitted := n.gate.Awake() // the server has let it in, so a closed gate means a standstill since
-		n.scripts.Fetch(n.scripts.Lacking(nil, cmd, args))
+		return n.runForwarded(&request{ctx: n.ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: mayWait})
+	}
+	return true
+}
+
+func (n *Node) runForwarded(r *request) (done bool) {
+	r.admitted = n.gate.Awake() // the server has let it in, so a closed gate means a standstill since
+
+	switch {
+	case r.mayWait:
+		n.scripts.Fetch(n.scripts.Lacking(nil, r.cmd, r.args))
 		n.AwaitFresh()
-		proto := w.Proto
-		w.Proto = 3 // the sender converts the reply to its client's protocol
+
 		ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
 		defer cancel()
-		r := request{ctx: ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: true, admitted: admitted}
-		if n.lockAndRun(&r) != answered || r.overtaken {
-			w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
-		}
-		w.Proto = proto
+		r.ctx = ctx
+	case r.cmd.ID.Is(command.Script) || !n.gate.Passed() || n.protect.Ruled():
+		return false
 	}
+
+	proto := r.w.Proto
+	r.w.Proto = 3 // the sender converts the reply to its client's protocol
+	defer func() { r.w.Proto = proto }()
+
+	result := n.lockAndRun(r)
+	if result == mustWait && !r.mayWait && !r.overtaken {
+		return false
+	}
+	if result != answered || r.overtaken {
+		r.w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(r.slot)))
+	}
+
+	return true
 }

@@ -18,6 +18,10 @@ import (
 // importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
 // the lock meanwhile. It returns the lock again, or nil and the reason.
 func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
+	if r.session == nil && !r.mayWait && n.lacks(tx, r.slot, r.db, r.cmd, r.args) { // it was forwarded
+		tx.Unlock()
+		return nil, mustWait
+	}
 	if r.session != nil && n.lacks(tx, r.slot, r.db, r.cmd, r.args) {
 		if n.deferImport(r.session, tx, r.cmd, r.args, r.w) {
 			return nil, answered

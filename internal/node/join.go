@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
@@ -53,7 +52,14 @@ func (n *Node) emptying() time.Duration {
 // takeShare makes a new member an owner: at once if steps would protect nothing, else gradually
 // in the background.
 func (n *Node) takeShare(ctx context.Context) error {
-	from, emptying := n.firstProgress(ctx)
+	from, said := n.firstProgress(ctx)
+	if said.takingOver {
+		if err := n.awaitTakeover(ctx); err != nil {
+			return err
+		}
+	}
+
+	emptying := said.emptying
 	small := n.o.StepsByBytes && n.steps.JoinSteps(emptying) == 1 // so it needs no turn either
 	if from == 1 || small || n.warm.restored && from == 0 || n.o.JoinSteps == 1 || n.self.get().Weight == 0 && !n.control.PinnedHere() {
 		return n.setState(topology.Active)
@@ -92,7 +98,7 @@ func (n *Node) awaitShare(ctx context.Context) {
 // firstProgress asks the owners where this node's join begins. If they still hold the place of
 // its previous process (see keepPlace), it goes on from there. If none has a key, it is complete
 // at once. Keys are spread over all owners, so a majority speaks for those that do not answer.
-func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.Duration) {
+func (n *Node) firstProgress(ctx context.Context) (from float64, said ownersWord) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 
@@ -103,16 +109,13 @@ func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.D
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	owners := slices.DeleteFunc(slices.Clone(n.View().Members()), func(m topology.Member) bool { return m.ID == n.id || m.Presence() == 0 })
+	owners := n.otherOwners()
 	answers := make(chan resp.Value, len(owners))
 	for _, m := range owners {
-		wg.Go(func() { // ends with ctx
-			a, _ := n.conns.Lane(peer.Control).Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, "RC.STANDING"))
-			answers <- a
-		})
+		wg.Go(func() { answers <- n.askStanding(ctx, &m, n.hasNotHeard) }) // ends with ctx
 	}
 
-	said := ownersWord{owners: len(owners)}
+	said.owners = len(owners)
 	overdue := time.After(joinInfoWait)
 	for left := len(owners); left > 0 && (overdue != nil || !said.decides()); {
 		select {
@@ -134,13 +137,18 @@ func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.D
 
 	switch {
 	case said.place > 0:
-		return said.place, said.emptying
+		return said.place, said
 	case said.keys == 0 && said.decides():
 		n.joinedEmpty.Store(true)
-		return 1, 0
+		said.emptying = 0
+		return 1, said
 	}
 	n.log.Info("joining step by step: the owners have content", "steps", n.steps.JoinSteps(said.emptying), "owners", len(owners), "silent", len(owners)-said.answers)
-	return 0, said.emptying
+	return 0, said
+}
+
+func (n *Node) otherOwners() []topology.Member {
+	return slices.DeleteFunc(slices.Clone(n.View().Members()), func(m topology.Member) bool { return m.ID == n.id || m.Presence() == 0 })
 }
 
 // startsEmpty tells whether this node belongs to a large cluster in which it has seen no key yet.
@@ -171,6 +179,7 @@ type ownersWord struct {
 	largest         time.Duration // the same of all owners, overloaded or not
 	fullest         int64         // per cent of its memory
 	unsizedKeys     int64         // the most of an earlier release, which says neither
+	takingOver      bool          // see awaitTakeover
 }
 
 func (w *ownersWord) add(a resp.Value) {
@@ -189,6 +198,7 @@ func (w *ownersWord) add(a resp.Value) {
 	} else {
 		w.unsizedKeys = max(w.unsizedKeys, a.Elems[0].Int)
 	}
+	w.takingOver = w.takingOver || (len(a.Elems) > 6 && a.Elems[6].Int != 0)
 	if p, err := strconv.ParseFloat(a.Elems[1].Text(), 64); err == nil && p <= 1 {
 		w.place = max(w.place, p)
 	}
@@ -209,7 +219,7 @@ func (w *ownersWord) decides() bool {
 
 // joinInfo answers RC.STANDING: how many keys this node serves, the asker's presence in its View,
 // in how many ms its entries would move at the floor if it is overloaded, 1 if it welcomes the asker as a former member,
-// those ms in any case, and how many per cent of its memory it uses.
+// those ms in any case, how many per cent of its memory it uses, and 1 while it takes over from the asker's crashed process.
 func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]byte, w *resp.Writer) {
 	v, place := h.n.View(), 0.0
 	if i, ok := v.Index(asker); ok {
@@ -227,11 +237,17 @@ func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]by
 		welcome = 1
 	}
 
-	w.Array(6)
+	var takingOver int64
+	if h.n.takesOverFrom(asker) {
+		takingOver = 1
+	}
+
+	w.Array(7)
 	w.Int(entries.ServedKeys)
 	w.BulkString(strconv.FormatFloat(place, 'g', -1, 64))
 	w.Int(emptying.Milliseconds())
 	w.Int(welcome)
 	w.Int(h.n.emptying().Milliseconds())
 	w.Int(100 * entries.ArenaBytes / max(entries.MaxBytes, 1))
+	w.Int(takingOver)
 }

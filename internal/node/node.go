@@ -231,8 +231,8 @@ func (n *Node) openHandoff() {
 	}
 	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
 		Replicated: o.Replicas > 0,
-		Paced:      func(p handoff.Peer) bool { return n.Features().Of(p.ID).Has(feature.PacedMoves) },
-		Overlaps:   func(p handoff.Peer) bool { return n.Features().Of(p.ID).Has(feature.Overlaps) },
+		Level:      func(p handoff.Peer) feature.Level { return n.Features().Of(p.ID) },
+		Yields:     func() bool { return n.barrier.OpensSlots() },
 		Requests:   func() (all, slow uint64) { return n.introspect.Requests(transfer.SlowRequest) },
 		OnImported: func(by handoff.Peer, slots, full []handoff.Range) { n.barrier.Taken(by, slots, full) },
 		OnOutdated: func(slot uint16, name []byte) { n.twins.Outdated(slot, name) }})

@@ -62,7 +62,7 @@ type Members interface {
 type Front interface {
 	introspect.Server
 	LastSessionID() uint64
-	KeysAskedWithin(time.Duration) bool
+	KeysAskedWithin(span time.Duration, except func(id uint64) bool) bool
 	TakeHeaviest(most int) []server.ClientLoad
 	ConnectionBytes() int64  // what connections hold beside their buffers
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go

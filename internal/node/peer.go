@@ -45,7 +45,7 @@ func (h *handovers) Register(r *service.Registry) {
 	r.MemberCommand(h.release, command.RCRelease)
 	r.MemberCommand(h.hearChanges, command.RCChanged)
 	r.MemberCommand(h.joinInfo, command.RCStanding)
-	r.MemberCommand(h.n.forwarded, command.RCForward)
+	r.MemberLoopCommand(h.n.forwarded, command.RCForward)
 	r.MemberCommand(h.n.transfer.Serve, command.RCTake, command.RCTakeMany, command.RCTaken, command.RCHave, command.RCKeys,
 		command.RCHeat, command.RCTyped, command.RCPart, command.RCBatch, command.RCOverlap)
 	r.MemberCommand(func(_ topology.NodeID, _ *command.Command, _ [][]byte, w *resp.Writer) {
@@ -140,12 +140,12 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 }
 
 // sendImport carries the commands by which entries are imported.
-func (n *Node) sendImport(ctx context.Context, to handoff.Peer, urgent bool, args [][]byte) (resp.Value, error) {
+func (n *Node) sendImport(ctx context.Context, to handoff.Peer, urgent bool, args [][]byte, space *resp.Space) (resp.Value, error) {
 	lane := peer.Batches
 	if urgent {
 		lane = peer.Keys
 	}
-	return n.conns.Call(ctx, lane, to.ID, resp.AppendCommand(nil, args...))
+	return n.conns.CallInto(ctx, lane, to.ID, resp.AppendCommand(nil, args...), space)
 }
 
 // memberFor answers RC.TENURE <boot>, by which a node asks for how many ms it has been a member here.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,8 +52,11 @@ type redirects struct {
 
 	// The latest during the drain.
 	toAnybody moment
+	toGone    moment // to a connection that has been closed since
 	toLasting moment // to a connection of lastingAge
 	firstNews moment // the first under a View, to a connection that is older than the drain
+
+	told sync.Map // by session ID, the hash of the View of its last MOVED in the drain
 
 	nextReport atomic.Int64 // no event before this time, in ms
 }
@@ -79,6 +83,13 @@ func (r *redirects) noteInDrain(age time.Duration, first bool) {
 	}
 	if first && r.drainBegan.within(age) {
 		r.firstNews.note()
+	}
+}
+
+// noteClosed follows the end of a session.
+func (r *redirects) noteClosed(id uint64) {
+	if _, redirected := r.told.LoadAndDelete(id); redirected {
+		r.toGone.note()
 	}
 }
 
@@ -137,6 +148,7 @@ func (n *Node) noteRedirect(s Session, p *published) {
 	streak := &openState(s).redirects
 	if n.draining.Load() {
 		n.redirects.noteInDrain(s.Age(), streak.view != p.view.Hash())
+		n.redirects.told.Store(s.ID(), p.view.Hash())
 	}
 
 	now := n.clock.Millis()
@@ -157,7 +169,8 @@ func (n *Node) noteRedirect(s Session, p *published) {
 // began is when the drain did. lends says that entries wait for the warm file.
 func (n *Node) linger(ctx context.Context, began time.Time, lends bool) {
 	limit := lingerLimit
-	if lends || n.o.LinkSecret != "" { // twins, too, must hear of an orderly end
+	brief := lends || n.o.LinkSecret != "" // twins, too, must hear of an orderly end
+	if brief {
 		limit = lingerBriefly
 	}
 	limit = min(limit, n.o.DrainLimit()-time.Since(began))
@@ -165,21 +178,25 @@ func (n *Node) linger(ctx context.Context, began time.Time, lends bool) {
 		limit = min(limit, time.Until(deadline)-lingerReserve)
 	}
 	drained := time.Now()
-	if limit <= 0 || !n.clientsStillCome(drained) {
+	if limit <= 0 || !n.clientsStillCome(drained, brief) {
 		return
 	}
 
 	n.log.Info("the slots are handed over; redirecting clients while they still come", "limit", limit.Round(lingerPoll).String())
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for ctx.Err() == nil && n.clientsStillCome(drained) {
+	for ctx.Err() == nil && n.clientsStillCome(drained, brief) {
 		await.Sleep(ctx, lingerPoll)
 	}
 }
 
 // clientsStillCome reports whether a drained node has somebody to redirect, and somewhere to.
-func (n *Node) clientsStillCome(drained time.Time) bool {
+func (n *Node) clientsStillCome(drained time.Time, brief bool) bool {
 	if n.steps.Hurried() || n.ctx.Err() != nil || n.superseded.Load() || n.control.Frozen() {
+		return false
+	}
+
+	if brief && n.allClientsKnow() {
 		return false
 	}
 
@@ -202,5 +219,25 @@ func (n *Node) awaitsClients(waited time.Duration) bool {
 		return false
 	}
 
-	return r.toAnybody.within(lingerQuiet) || (n.front != nil && n.front.KeysAskedWithin(lingerExpects))
+	return r.toAnybody.within(lingerQuiet) || (n.front != nil && n.front.KeysAskedWithin(lingerExpects, nobody))
+}
+
+func nobody(uint64) bool { return false }
+
+// allClientsKnow reports whether the rest of lingerBriefly would help nobody: every connection that is in use has had
+// a MOVED under this View, and has then stayed away. The spare connections of a busy client's pool look like slow
+// clients, so those are waited for.
+func (n *Node) allClientsKnow() bool {
+	r := &n.redirects
+	if n.front == nil || r.toAnybody.within(lingerExpects) || r.toGone.within(lingerBriefly) {
+		return false
+	}
+
+	view := n.View().Hash()
+	knows := func(id uint64) bool {
+		told, _ := r.told.Load(id)
+		return told == view
+	}
+
+	return !n.front.KeysAskedWithin(lingerBriefly, knows)
 }

@@ -100,6 +100,7 @@ func (n *Node) registerRequests(r *service.Registry) {
 		SessionClosed: func(s Session) {
 			n.Forget(s)
 			n.track.Closed(s.ID())
+			n.redirects.noteClosed(s.ID())
 		},
 		Figures: func(st *stats.Node, _ info.Selection) {
 			st.Clients.Watching = n.watches.sessions.Load()

@@ -49,6 +49,8 @@ func (n *Node) begin(ctx context.Context) error {
 	o.Self, o.Cluster, o.Keyring = n.self.get(), n.o.ClusterName, n.secrets.Gossip()
 	o.Discovery, o.Prober, o.OnChange = n.seeds, n.conns, n.onSnapshot
 	o.OthersReach = n.conns.OthersReach
+	o.Empty = n.forgoesPlace()
+	o.AwaitDropped = n.awaitDropped
 	o.Lag = &n.health.check.Lag
 	o.Spared = n.barrier.Promised
 	o.Congested = n.conns.MayBeCongested

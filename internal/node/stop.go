@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // Drain hands every slot and its entries over to the other members and leaves the cluster; see
@@ -57,6 +60,25 @@ func (n *Node) Drain(ctx context.Context) error {
 		n.log.Info("left the cluster")
 	}
 	return err
+}
+
+// awaitDropped is membership.Options.AwaitDropped. Gossip cannot tell who has heard, so it would go on for most of a second.
+func (n *Node) awaitDropped(ctx context.Context) bool {
+	ask := resp.AppendCommandStrings(nil, "RC.TENURE", strconv.FormatUint(n.boot, 10))
+	hasDropped := func(m *topology.Member) bool {
+		tenure, err := n.conns.Lane(peer.Control).Do(ctx, m.Addr(), ask)
+		return err == nil && tenure.Kind == resp.Integer && tenure.Int == 0
+	}
+
+	for _, m := range n.View().Members() {
+		for m.ID != n.id && !hasDropped(&m) {
+			if !await.Sleep(ctx, standingPoll) {
+				return false
+			}
+		}
+	}
+
+	return true
 }
 
 // reportLoss names what a drain leaves behind, also in the events of the other members.

@@ -110,6 +110,8 @@ type viewWriter struct {
 	mu   sync.Mutex                   // one View at a time is built and adopted
 	held map[topology.NodeID]heldTill // see keepPlace
 
+	crashes map[topology.NodeID]crash // under mu: respawn.go
+
 	tenures tenures // replaced.go
 }
 
@@ -200,7 +202,9 @@ func (n *Node) rebuild() (again time.Duration) {
 		n.supersede(snap.By)
 	}
 	old := n.pub.Load()
+	snap, crashEnds := n.views.withCrashes(snap, old, time.Now())
 	members, again := n.members(snap, old)
+	again = sooner(again, crashEnds)
 	v, err := n.viewOf(members, old)
 	if err != nil {
 		n.log.Error("cannot place the slots; keeping the view", "error", err)
@@ -214,9 +218,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		n.views.tenures.note(old.view, v, snap.Members, n.clock.Now())
 		n.copies.noteAbsences(old.view, v, snap.Members)
 	}
-	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
-		again = end
-	}
+	again = sooner(again, max(p.absent.NextEnd(time.Now()), 0))
 	n.rules.quotas.Follow(v)
 	t := handoff.TargetsOf(v)
 	t.Ended = old.endedBy(snap)
@@ -263,9 +265,7 @@ func (n *Node) members(snap membership.Snapshot, old *published) (out []topology
 			self = p.Member // exactly what the others see
 		case p.ID != n.id && p.Health != membership.Dead:
 			m, left := n.keepPlace(p.Member, old, now)
-			if left > 0 && (again == 0 || left < again) {
-				again = left
-			}
+			again = sooner(again, left)
 			out = append(out, m)
 		}
 	}
@@ -295,14 +295,9 @@ type heldTill struct {
 // makes requests wait meanwhile, see elsewhere, and takes its place as it was, see
 // firstProgress.
 func (n *Node) keepPlace(m topology.Member, old *published, now time.Time) (_ topology.Member, left time.Duration) {
-	var before *topology.Member
-	if old != nil {
-		if i, ok := old.view.Index(m.ID); ok {
-			before = old.view.Member(i)
-		}
-	}
+	before := old.formerProcess(&m)
 	back := m.State > topology.Warming || m.Presence() > 0
-	if before == nil || before.Presence() == 0 || back || m.Boot <= before.Boot {
+	if before == nil || back {
 		delete(n.views.held, m.ID)
 		return m, 0
 	}

@@ -96,6 +96,7 @@ type Barrier struct {
 	unmerged map[uint16]unmergedSlot // of agreements that count, until their slots are merged
 	stamps   []uint64                // per slot: lastAsk when it was last opened or given up here
 	holders  holders
+	scratch  mergeScratch
 
 	started    int64      // see reconcile.Inventory
 	stopped    int64      // when the previous process ended in a cluster, until this one owns slots

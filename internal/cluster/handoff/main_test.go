@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 
 	handoff.BeStrict()
 	handoff.RealSlots = func(e *engine.Engine) handoff.Slots {
-		return transfer.New(transfer.Options{Engine: e, Send: func(context.Context, handoff.Peer, bool, [][]byte) (resp.Value, error) {
+		return transfer.New(transfer.Options{Engine: e, Send: func(context.Context, handoff.Peer, bool, [][]byte, *resp.Space) (resp.Value, error) {
 			return resp.Value{}, errs.ErrUnavailable
 		}})
 	}

@@ -27,6 +27,17 @@ type reported struct {
 	reserve bool // see Answer.Reserves
 }
 
+// mergeScratch is the lists of one merge, kept for the next. A branch takes half a kilobyte, and thousands are merged in a row.
+type mergeScratch struct {
+	all, parts []reported
+	branches   []reconcile.Branch
+}
+
+func (s *mergeScratch) branchesFor(n int) []reconcile.Branch {
+	s.branches = slices.Grow(s.branches[:0], n)[:n]
+	return s.branches
+}
+
 // noteInventory keeps what an agreement says until its slots are merged, and returns those that
 // are served here and were served by the member too.
 func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
@@ -132,6 +143,7 @@ func (b *Barrier) parkReported() {
 		b.merge(slot, blank)
 		b.parked[slot] = parkedSlot{live: parts[0].Live, since: b.now()}
 	})
+	b.scratch = mergeScratch{}
 }
 
 // open merges the branches of slots and serves them. It is the only place that sets a bit:
@@ -163,6 +175,7 @@ func (b *Barrier) open(slots *Set) {
 			}
 		}
 	})
+	b.scratch = mergeScratch{} // it refers to change logs
 }
 
 // blankHistory is that of a branch which begins here and now.
@@ -201,7 +214,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		b.setHistory(slot, blank)
 		return
 	}
-	branches := make([]reconcile.Branch, len(parts))
+	branches := b.scratch.branchesFor(len(parts))
 	for i, p := range parts {
 		branches[i] = p.Branch
 		branches[i].Linked = b.o.Linked != nil && b.o.Linked()
@@ -279,7 +292,7 @@ func (b *Barrier) count(rules reconcile.Rules) {
 // gather returns the branches of a slot of which none continues another, and the index of the
 // one that the entries here belong to, or -1. inSync says that they are copies of it.
 func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool) {
-	all := slices.Clip(b.chooseCopies(slot, b.unmerged[slot].parts))
+	all := append(b.scratch.all[:0], b.chooseCopies(slot, b.unmerged[slot].parts)...)
 	from := b.settleCopies(slot, all)
 	inSync = from != Export{}
 	if b.state(slot).isBackup() {
@@ -301,6 +314,7 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 		own, all = len(all), append(all, reported{Part: reconcile.Part{Branch: b.branch(slot, false)}})
 		all[own].Live = all[own].Live && !wasLeftOver
 	}
+	parts = b.scratch.parts[:0]
 	local = -1
 	for i, p := range all {
 		mine := i == own || from != Export{} && p.from == from
@@ -315,6 +329,8 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 		}
 		parts = append(parts, p)
 	}
+	b.scratch.all = all
+	b.scratch.parts = parts
 	return parts, local, inSync
 }
 

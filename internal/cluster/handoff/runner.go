@@ -80,7 +80,8 @@ type Runner struct {
 	holdingSince time.Time // when the givers were first asked to give the present step up
 	released     Set       // for which last Asks have left, so nobody may be serving them
 
-	stepping   atomic.Bool         // see Stepping
+	stepping   atomic.Bool // see Stepping
+	opening    opening
 	agreements map[uint64]datedAsk // by ID; see renewAgreements
 	promises   promises
 
@@ -128,6 +129,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
 	r.stepping.Store(r.b.step != 0)
+	r.opening.note(r.b)
 	then()
 	r.changed.Notify()
 	r.start(asks)

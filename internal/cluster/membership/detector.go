@@ -118,6 +118,7 @@ type peer struct {
 
 	degraded bool          // by its own report
 	level    feature.Level // see Peer
+	empty    bool          // likewise
 	failing  bool          // requests to it fail, whatever its heartbeats say
 	troubles []time.Time   // such failures, at most troubleLimit, within timing.Spell
 }

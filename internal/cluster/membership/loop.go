@@ -60,6 +60,7 @@ type event struct {
 
 	degraded bool          // of joins and updates
 	level    feature.Level // the same
+	empty    bool          // the same
 }
 
 type actionKind uint8
@@ -151,7 +152,7 @@ func (d *delegate) news(kind eventKind, n *memberlist.Node) {
 	if err != nil {
 		return // NotifyAlive has refused it, so it was never a member
 	}
-	d.in.put(event{kind: kind, name: n.Name, member: m.Member, degraded: metaDegraded(n.Meta), level: m.level})
+	d.in.put(event{kind: kind, name: n.Name, member: m.Member, degraded: metaDegraded(n.Meta), level: m.level, empty: m.empty})
 }
 
 // run owns the detector: it feeds events with their time and carries out the actions. While it knows

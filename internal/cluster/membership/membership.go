@@ -71,6 +71,8 @@ type Peer struct {
 	Refused bool
 	// Level is what its release can do.
 	Level feature.Level
+	// Empty is its Options.Empty.
+	Empty bool
 }
 
 // Snapshot is the membership at one moment. It is immutable: do not modify

@@ -40,6 +40,7 @@ const (
 	flagDegraded     = 1 << 4 // not a part of the member: no View depends on it
 	flagOldWeight    = 1 << 5
 	flagExtended     = 1 << 6 // stands for feature.Collections to releases that read no level
+	flagEmpty        = 1 << 7 // see Options.Empty
 
 	weightParts = 1_000_000 // of the old weight
 
@@ -157,6 +158,7 @@ func checkMember(m *topology.Member) error {
 type entry struct {
 	topology.Member
 	level feature.Level
+	empty bool
 }
 
 // decodeMeta reads the entry of the node that memberlist calls name at the
@@ -214,6 +216,7 @@ func decodeMeta(name, gossip string, b []byte) (entry, error) {
 		b = b[4:]
 	}
 	m.level = feature.OfGossip(b, flags&flagExtended != 0)
+	m.empty = flags&flagEmpty != 0
 	m.Member = m.Canonical()
 	return m, checkMember(&m.Member)
 }

@@ -40,7 +40,7 @@ func TestMetaRoundTrip(t *testing.T) {
 		level := feature.Level(rapid.Uint16().Draw(t, "level"))
 		b = level.AppendGossip(b)
 		got, err := decodeMeta(nodeName(m.ID, m.Boot), m.Gossip, append(b, "later fields"...))
-		if err != nil || got != (entry{m, level}) {
+		if err != nil || got != (entry{Member: m, level: level}) {
 			t.Fatalf("got  %+v, %v\nwant %+v", got, err, m)
 		}
 	})

@@ -59,6 +59,10 @@ type Options struct {
 
 	Discovery Discovery // nil: no seeds
 	Prober    Prober    // required
+	// Empty tells the others that this process has nothing of its previous one, and wants no place kept.
+	Empty bool
+	// AwaitDropped returns true once all members have heard of a Leave, and false if ctx ends before. It may be nil.
+	AwaitDropped func(ctx context.Context) bool
 	// OthersReach tells whether most of the other members get at the data of a peer. It is asked
 	// when a dead peer that gossip calls alive stays silent. nil: only an own dial revives a peer.
 	OthersReach func(ctx context.Context, peer topology.Member) bool

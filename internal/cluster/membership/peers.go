@@ -72,7 +72,7 @@ func (p *detector) alive(now time.Time, ev event) {
 			p.act(action{kind: actRefused, name: ev.name, member: ev.member})
 			return
 		}
-		q = &peer{name: ev.name, member: ev.member, level: ev.level, lastSeen: now}
+		q = &peer{name: ev.name, member: ev.member, level: ev.level, empty: ev.empty, lastSeen: now}
 		p.add(now, q)
 		if p.sharesID(q) {
 			p.dialIncarnation(now, q)
@@ -207,7 +207,7 @@ func (p *detector) snapshot(now time.Time) Snapshot {
 	for _, q := range p.order {
 		if p.isMember(q) {
 			s.Members = append(s.Members, Peer{Member: q.member, Health: q.health(), RTT: q.rtt, DialRTT: q.dialRTT,
-				Degraded: q.degraded, Failing: q.failing, Level: q.level})
+				Degraded: q.degraded, Failing: q.failing, Level: q.level, Empty: q.empty})
 		} else if p.current[q.member.ID] == q && now.Sub(q.deadAt) < DeadListed {
 			dead = append(dead, q)
 		}

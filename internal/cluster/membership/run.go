@@ -148,6 +148,9 @@ func (m *Membership) setSelf(self topology.Member) error {
 	meta := appendMeta(make([]byte, 0, MaxMeta), &self, ip)
 	meta = feature.Current.AppendGossip(meta)
 	meta[1] |= flagExtended
+	if m.o.Empty {
+		meta[1] |= flagEmpty
+	}
 	if m.degraded {
 		meta[1] |= flagDegraded
 	}
@@ -277,8 +280,12 @@ func (m *Membership) Leave(ctx context.Context) error {
 		}
 		// The entry goes first: it carries the reason, which memberlist's own
 		// leave does not show to its callbacks.
-		e := broadcast(budget/2, entrySpread, list.UpdateNode)
-		done <- errors.Join(e, broadcast(budget/2, leaveSpread, list.Leave))
+		heard, e := m.spreadLastEntry(func() error { return broadcast(budget/2, entrySpread, list.UpdateNode) })
+		spread := leaveSpread
+		if heard { // one round does, since the others repeat it
+			spread = timing.Tick * 3 / 2
+		}
+		done <- errors.Join(e, broadcast(budget/2, spread, list.Leave))
 	})
 	select {
 	case e := <-done:
@@ -286,6 +293,26 @@ func (m *Membership) Leave(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("leave: %w", ctx.Err())
 	}
+}
+
+// spreadLastEntry returns with spread, or sooner if all members have heard the entry.
+func (m *Membership) spreadLastEntry(spread func() error) (heard bool, err error) {
+	if m.o.AwaitDropped == nil {
+		return false, spread()
+	}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	result := make(chan error, 1)
+	m.wg.Go(func() {
+		defer cancel()
+		result <- spread()
+	})
+
+	if m.o.AwaitDropped(ctx) {
+		return true, nil
+	}
+
+	return false, <-result
 }
 
 // broadcast waits until memberlist has finished repeating a message, or for long enough. A

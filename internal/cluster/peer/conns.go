@@ -28,13 +28,14 @@ type Lane int
 
 // The lanes.
 const (
-	Control      Lane = iota // the barrier, and forwarded requests
+	Control      Lane = iota // the barrier
 	Messages                 // pub/sub, and operators' questions
 	Copies                   // replication
 	Keys                     // imported keys that requests wait for
 	Batches                  // the background import
 	Probes                   // the question whom a member cannot reach, which takes long if there is somebody
 	passedCopies             // those of other members that this node relays: see respclient.Peers.Post
+	Forwards                 // clients' requests for a slot that is about to change hands
 	Lanes                    // their number
 )
 
@@ -121,27 +122,36 @@ func (l *Conns) Lane(lane Lane) *respclient.Peers { return l.lanes[lane] }
 
 // Call sends a command to a member of the current View.
 func (l *Conns) Call(ctx context.Context, lane Lane, to topology.NodeID, command []byte) (resp.Value, error) {
+	return l.CallInto(ctx, lane, to, command, nil)
+}
+
+// CallInto is Call with a space for the reply, as in respclient.Peers.DoInto.
+func (l *Conns) CallInto(ctx context.Context, lane Lane, to topology.NodeID, command []byte, space *resp.Space) (resp.Value, error) {
 	view := l.o.View()
 	i, ok := view.Index(to)
 	if !ok {
 		return resp.Value{}, fmt.Errorf("%w: %s is not a member", errs.ErrUnavailable, to)
 	}
-	return l.CallAt(ctx, lane, to, view.Member(i).Addr(), command)
+	return l.callAt(ctx, lane, to, view.Member(i).Addr(), command, space)
 }
 
 // CallAt sends a command to a member at an address, and tells membership how that went. While
 // the member does not answer directly, the command goes through another; see relay.go.
 func (l *Conns) CallAt(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte) (v resp.Value, err error) {
+	return l.callAt(ctx, lane, to, addr, command, nil)
+}
+
+func (l *Conns) callAt(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte, space *resp.Space) (resp.Value, error) {
 	if middle := l.middleFor(to); middle != "" {
 		return l.callThrough(ctx, lane, middle, to, addr, command)
 	}
 
-	return l.callDirectly(ctx, lane, to, addr, command)
+	return l.callDirectly(ctx, lane, to, addr, command, space)
 }
 
-func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte) (resp.Value, error) {
+func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte, space *resp.Space) (resp.Value, error) {
 	began := time.Now()
-	v, err := l.lanes[lane].Do(ctx, addr, command)
+	v, err := l.lanes[lane].DoInto(ctx, addr, command, space)
 	if err == nil {
 		shows := timing.Reach
 		if lane != Probes { // its answers take long during a cut

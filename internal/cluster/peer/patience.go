@@ -105,7 +105,7 @@ func (l *Conns) Insist(ctx context.Context, lane Lane, to topology.NodeID, addr 
 		}
 	})
 
-	v, err := l.callDirectly(ctx, lane, to, addr, command)
+	v, err := l.callDirectly(ctx, lane, to, addr, command, nil)
 	if overdue.Stop() {
 		return v, err
 	}

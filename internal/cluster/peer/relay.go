@@ -133,6 +133,10 @@ func (l *Conns) callThrough(ctx context.Context, lane Lane, middle string, to to
 
 // relay sends an encoded command to a member through the one at middle.
 func (l *Conns) relay(ctx context.Context, lane Lane, middle string, to topology.NodeID, command []byte) (resp.Value, error) {
+	if lane == Forwards { // the member in the middle may be of a release that refuses its number
+		lane = Control
+	}
+
 	head, args, _ := bytes.Cut(command[1:], []byte("\r\n"))
 	count, _ := strconv.Atoi(string(head)) // this node has encoded it
 	w := resp.Writer{Proto: 2}

@@ -100,6 +100,9 @@ func (t *target) addBackground(w *writer) time.Duration {
 	if w.backlog && w.b.Sent < t.backgroundAt+timing.Tick.Milliseconds() {
 		return 0
 	}
+	if yields := t.s.o.Yields; yields != nil && yields() && t.paged.next() == nil { // the parts of a collection may be a change
+		return min(wait, paceWait)
+	}
 	t.backgroundAt = w.b.Sent
 
 	wait = min(wait, t.settleClaims(w))

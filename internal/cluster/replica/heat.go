@@ -53,6 +53,10 @@ type heatPass struct {
 	wanted wantedKeys
 	warm   handoff.Set // slots whose last map named a key
 
+	// settled are slots whose copies have been a reserve, which takes no heat. They get a round of their own.
+	settled   slotCount
+	ofSettled bool // the present one is such a round
+
 	// A round that does not walk has all its uses, sorted, and those of walk.group that it has yet to list.
 	walks         bool
 	uses, ofGroup []engine.Use
@@ -92,6 +96,16 @@ func (t *target) allowHeat() {
 		t.used = pendingUses{}
 		return
 	}
+
+	settled := h.settled
+	h.settled = slotCount{}
+	h.ofSettled = settled.n > 0 && !h.due
+	if h.ofSettled {
+		h.walks = true
+		h.walk.todo = settled
+		return
+	}
+
 	if !h.due && !t.roundIsDue(hits-h.hits, now) && len(t.used.uses) < t.mostUses()/2 {
 		return
 	}
@@ -174,7 +188,9 @@ func (t *target) addHeat(w *writer) time.Duration {
 		o := &t.s.o
 		share := 1000 * t.s.receivers()
 		h.next = now + int64(max(share*names/o.Rate, share*len(w.b.list)/o.Bytes))
-		h.ended = h.next
+		if !h.ofSettled {
+			h.ended = h.next
+		}
 	}
 
 	return time.Duration(max(h.next-now, 1)) * time.Millisecond
@@ -187,6 +203,9 @@ func (t *target) listPortion(w *writer) (names int) {
 
 	// Times of access are whole seconds of a coarse clock.
 	recent := uint32(min((w.b.Sent-h.since)/1000+2, math.MaxUint16))
+	if h.ofSettled {
+		recent = math.MaxUint16
+	}
 	visit := func(k engine.KeyHeat) {
 		if all || (k.Heat.Used() && k.Heat.Idle() <= recent) {
 			w.list(listedKey{KeyHeat: k})
@@ -212,7 +231,9 @@ func (t *target) listPortion(w *writer) (names int) {
 		w.b.add(recordAged, 0, 0, slots)
 	}
 	w.b.scratch = slots
-	h.keys += int64(looked)
+	if !h.ofSettled {
+		h.keys += int64(looked)
+	}
 
 	return max(w.listed, looked/looksPerName)
 }
@@ -222,7 +243,9 @@ func (t *target) addHeatMaps(w *writer) (looked int) {
 	h := &t.heat
 	for h.walk.underWay() && looked < heatKeys && w.room() && w.b.Len()+stepSlots < MaxRecords-slotlessRecords {
 		keys := h.walk.nextGroup(t.s.eng)
-		h.keys += keys
+		if !h.ofSettled {
+			h.keys += keys
+		}
 		if keys == 0 || keys > maxMapped {
 			continue
 		}

@@ -201,7 +201,7 @@ func (m *moveTest) look() (keys int) {
 }
 
 // fetch carries the commands of node 0's import.
-func (m *moveTest) fetch(_ context.Context, _ handoff.Peer, urgent bool, args [][]byte) (resp.Value, error) {
+func (m *moveTest) fetch(_ context.Context, _ handoff.Peer, urgent bool, args [][]byte, _ *resp.Space) (resp.Value, error) {
 	if urgent {
 		m.calls++
 	}

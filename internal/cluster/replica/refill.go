@@ -8,7 +8,7 @@ import (
 )
 
 // A refill gives a receiver the keys that it lacks: all of a new slot, or some after an overflow or a claim.
-// It walks the slots twice, first for the keys that are in use and then for all, and offers them by name (offers.go).
+// It walks the slots and offers their keys by name (offers.go). Where cold keys could hold up those that are in use, it walks twice.
 // The values that the receiver wants follow in the room that changes leave in the Batches, at a bounded pace.
 
 const (
@@ -51,9 +51,10 @@ func (t *target) beginRefills() {
 
 	f := &t.refill
 	idle := !f.underWay()
-	keepsAll := t.appetite.ColdBelow == engine.AnySize && !t.s.eng.Full() // it will soon be as full as this node
+	takesCold := t.appetite.ColdBelow == engine.AnySize
+	keepsAll := takesCold && !t.s.eng.Full() // it will soon be as full as this node
 	for slot := range owed.All() {
-		if keepsAll && t.s.eng.SlotStats(slot).Keys <= smallSlot {
+		if (t.lists() && !takesCold) || (keepsAll && t.s.eng.SlotStats(slot).Keys <= smallSlot) {
 			f.all.todo.add(slot)
 		} else {
 			f.used.todo.add(slot)

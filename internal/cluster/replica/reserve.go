@@ -161,7 +161,7 @@ func (t *target) settle(w *writer, slot uint16) (over bool) {
 
 	w.b.add(recordSettle, slot, 0, list)
 	w.n++
-	t.heat.due = true
+	t.heat.settled.add(slot)
 
 	return true
 }

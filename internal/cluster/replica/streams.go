@@ -49,6 +49,8 @@ type StreamOptions struct {
 	Rate, Bytes int
 	// RefillRate returns a higher Rate for refills, as far as the node's requests allow. It may be nil.
 	RefillRate func() int
+	// Yields tells whether refills and rounds of heat should wait for more urgent work. It may be nil.
+	Yields func() bool
 	// OnTheHalfSecond puts heartbeats there. Every member is awake then, and a wake-up costs more
 	// than a heartbeat.
 	OnTheHalfSecond bool

@@ -19,7 +19,7 @@ const (
 // pendingUses are the keys that the next round of one receiver has to list.
 type pendingUses struct {
 	uses []engine.Use
-	// complete says that they are all since the last round. It is false at first, and for a slot that is new to the receiver.
+	// complete says that they are all since the last round. It is false at first.
 	complete bool
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -334,7 +335,7 @@ func (t *Transfer) peek(tx *engine.Txn, name []byte, taker handoff.Peer) (entry,
 	if !found {
 		return entry{}, false
 	}
-	if it.PagedString() && (t.o.Paced == nil || !t.o.Paced(taker)) { // feature.PagedStrings is the same step
+	if it.PagedString() && !t.has(taker, feature.PagedStrings) {
 		it.Flatten(&pages)
 		if it.Paged {
 			return entry{key: name, unfit: true}, true

@@ -16,7 +16,7 @@ func TestServeRefusesNonsense(t *testing.T) {
 			"rc.take x 1 1 k", "rc.take 16384 1 1 k", "rc.take 1 -1 1 k", "rc.take 1 1 1" + many, "rc.take 1 1 1 k",
 			"rc.takemany 1 1 1 1 1 1 x", "rc.takemany 1 1 1 x 1 1", "rc.takemany 1 1 1 1 16384 1", "rc.taken x 1", "rc.taken 1 16384",
 			"rc.have x 1 1 k", "rc.have 16384 1 1 k", "rc.have 1 1 1" + many, "rc.have 1 1 1 k",
-			"rc.batch 1 0 1 1 1 1", "rc.batch 1 1 1 1 1 1 1", "rc.batch 1 1 1 1 16384 1", "rc.batch 1 1 x 1 1 1", "rc.heat rc.batch 1",
+			"rc.batch 1 0 1 1 1 1", "rc.batch 1 1 1 1 1 1 x", "rc.batch 1 1 1 1 16384 1", "rc.batch 1 1 x 1 1 1", "rc.heat rc.batch 1",
 			"rc.heat nope", "rc.heat get k", "rc.heat rc.heat rc.take 1 1 1 k", "rc.heat rc.takemany 1", "rc.heat rc.taken", "rc.heat rc.take 1",
 		} {
 			if v := p.serve(p.to.Peer, bytes.Fields([]byte(line))); v.Kind != resp.Error {

@@ -3,6 +3,7 @@ package transfer
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,7 @@ type packer struct {
 	reply   []byte
 
 	keys, bytes int // that the batch still has room for
+	leastWorth  int // of a lent entry that the taker would store
 	looks       int
 	looked      int // without repeated passes, which the taker must not take for progress
 
@@ -43,6 +45,8 @@ type packer struct {
 	out   *outgoing
 	keeps bool // its entries are lent, or a reserve
 	begun bool // the batch has only the first part of a collection
+
+	leftOut bool // some entries were beneath leastWorth
 }
 
 // servePacked answers RC.BATCH.
@@ -52,8 +56,13 @@ func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) e
 		return err
 	}
 	pairs := n[4:]
-	if n[1] == 0 || len(pairs)%2 != 0 {
-		return errors.New("RC.BATCH needs a number above 0, and an Ask for each slot")
+	if n[1] == 0 {
+		return errors.New("RC.BATCH needs a number above 0")
+	}
+	var leastWorth uint64
+	if last := len(pairs) - 1; last%2 == 0 {
+		leastWorth = min(pairs[last], math.MaxUint8)
+		pairs = pairs[:last]
 	}
 	if err := checkSlots(pairs); err != nil {
 		return err
@@ -66,6 +75,7 @@ func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) e
 	t.once(by, n[1], w, func(g *importer) []byte {
 		p := &g.packer
 		p.t = t
+		p.leastWorth = int(leastWorth)
 		p.keys = int(min(n[2], maxBatchKeys))
 		p.bytes = int(min(n[3], uint64(t.mostBytes())))
 		return p.answer(g, by, pairs)
@@ -123,11 +133,7 @@ func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
 	for ; 2*slots < len(pairs) && !p.full(); slots++ {
 		slot := uint16(pairs[2*slots])
 		left, tier := p.packSlot(g, slot, handoff.Export{Peer: by, Ask: pairs[2*slots+1]})
-		body.Array(slotFields)
-		body.Int(int64(slot))
-		body.Int(left)
-		body.Int(int64(tier))
-		body.Bulk(p.entries)
+		p.writeSlot(&body, slot, left, tier)
 	}
 
 	r.looked = p.looked
@@ -146,6 +152,29 @@ func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
 	return body.Buf
 }
 
+func (p *packer) writeSlot(w *resp.Writer, slot uint16, left int64, tier engine.Tier) {
+	if len(p.entries) > cap(w.Buf)-len(w.Buf) { // append's small steps would leave much garbage
+		w.Buf = slices.Grow(w.Buf, max(len(p.entries), len(w.Buf)))
+	}
+
+	fields := slotFields
+	if p.leftOut {
+		fields++
+	}
+
+	w.Array(fields)
+	w.Int(int64(slot))
+	w.Int(left)
+	w.Int(int64(tier))
+	w.Bulk(p.entries)
+	if p.leftOut {
+		w.Int(1)
+	}
+}
+
+// lends tells whether the entries of the present slot are a loan.
+func (p *packer) lends() bool { return p.keeps && !p.out.loan.isReserve() }
+
 func (p *packer) full() bool { return p.keys <= 0 || p.bytes <= 0 || p.looks <= 0 }
 
 // packSlot fills p.entries from the present tier of a slot. It returns the keys that are left and their tier.
@@ -153,6 +182,7 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 	t := p.t
 	p.entries = p.entries[:0]
 	p.begun = false
+	p.leftOut = false
 
 	t.mu.Lock()
 	p.out = g.outgoing[slot]
@@ -205,6 +235,9 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 	passes := &p.out.passes
 	p.visitor.Hotter = !p.keeps
+	if p.lends() && p.leastWorth > engine.WorthOfOneRead {
+		passes.Merge()
+	}
 
 	for tier := passes.Tier(); tier < engine.Tiers && tier == passes.Tier() && !p.full(); {
 		p.tx = p.t.eng.LockAny(slot)
@@ -231,6 +264,12 @@ func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bo
 			p.out.stayed++
 		}
 		return !p.keeps
+	}
+
+	if p.lends() && p.tx.Beneath(p.leastWorth, name, it, heat) {
+		p.out.stayed++
+		p.leftOut = true
+		return false
 	}
 
 	e, alive := describe(p.tx, name, it, heat)

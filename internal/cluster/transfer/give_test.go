@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -73,7 +74,9 @@ func TestColdKeysCameBeforeTheHotKeysOfOtherSlots(t *testing.T) {
 func TestAnIdleMoveKeptToTheFloor(t *testing.T) {
 	for _, paced := range []bool{true, false} {
 		within(t, func(t *testing.T, p *pair) {
-			p.taker.o.Paced = func(handoff.Peer) bool { return paced }
+			if !paced {
+				p.level = feature.Collections
+			}
 			for i := range FloorRate {
 				p.set(fmt.Sprint("k", i), "v", 0)
 			}

@@ -310,7 +310,7 @@ func (t *Transfer) add(w *Window, e entry, at int64, background bool) engine.Add
 			t.reject(w.slot, e.key, handoff.ChangedElsewhere)
 		}
 		if w.filters[i].ServedOld(engine.Fingerprint(e.key)) {
-			t.outdated(w.slot, e.key)
+			t.outdated(w.slot, slices.Clone(e.key)) // the batch is overwritten by the next
 		}
 		w.filtering.RUnlock()
 		if len(t.imports(w.slot)) == 1 { // else another source may have its later value

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -33,6 +32,7 @@ const (
 	overlapFields    = 4
 	// overlapKeys is after how many keys no further slot is added to a call.
 	overlapKeys = 1 << 13
+	namesBytes  = 16 << 10
 )
 
 var errOverlap = errors.New("RC.OVERLAP needs for each slot an Ask, what is wanted, and up to 65536 fingerprints of six bytes")
@@ -62,10 +62,11 @@ func (s *source) tellOverlaps() (keys int64, more bool) {
 		return 0, false
 	}
 
-	var args [][]byte
+	var names []byte
+	args := make([][]byte, 0, overlapFields*len(work))
 	named := make([][]namedKey, len(work))
 	for i, w := range work {
-		named[i] = t.nameKeys(w.slot)
+		named[i] = t.nameKeys(w.slot, &names)
 		args = w.appendOverlap(args, named[i])
 	}
 
@@ -84,18 +85,24 @@ func (s *source) tellOverlaps() (keys int64, more bool) {
 	return keys, true
 }
 
-// nameKeys returns up to maxHave keys of a slot, by their fingerprints.
-func (t *Transfer) nameKeys(slot uint16) (keys []namedKey) {
-	note := func(k engine.KeyHeat) {
-		if len(keys) < maxHave {
-			keys = append(keys, namedKey{fingerprintOf(k.Name), bytes.Clone(k.Name)})
+// nameKeys returns up to maxHave keys of a slot, by their fingerprints. names is room that many of them share.
+func (t *Transfer) nameKeys(slot uint16, names *[]byte) (keys []namedKey) {
+	note := func(name []byte) {
+		if len(keys) == maxHave {
+			return
 		}
+		if len(name) > cap(*names)-len(*names) {
+			*names = make([]byte, 0, max(len(name), namesBytes))
+		}
+
+		*names = append(*names, name...)
+		keys = append(keys, namedKey{fingerprintOf(name), (*names)[len(*names)-len(name):]})
 	}
 
 	keys = make([]namedKey, 0, min(t.Keys(slot), maxHave))
 	at := uint64(0)
 	for done := false; !done && len(keys) < maxHave; {
-		at, done = t.eng.SomeHeat(slot, at, note)
+		at, done = t.eng.SlotKeys(slot, at, overlapKeys, note)
 	}
 	slices.SortFunc(keys, func(a, b namedKey) int { return cmp.Compare(a.fingerprint, b.fingerprint) })
 

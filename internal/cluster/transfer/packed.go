@@ -13,9 +13,10 @@ import (
 
 // The background import between members that have feature.PacedMoves:
 //
-//	RC.BATCH <boot> <number> <keys> <bytes> <slot> <ask> ...
-//	    [report, [slot, keys left or -1 if not exported, next engine.Tier, entries] ...]
+//	RC.BATCH <boot> <number> <keys> <bytes> <slot> <ask> ... [<least worth>]
+//	    [report, [slot, keys left or -1 if not exported, next engine.Tier, entries, 1 if some were left out] ...]
 //
+// A giver with feature.LeanLoans leaves out the lent entries below the least worth, which the taker would refuse.
 // The giver goes through the slots in turn, each to the end of its present tier, until the batch is full.
 // The same number gets the same reply again. Readers ignore further elements of a report or a slot.
 //
@@ -36,6 +37,7 @@ type slotBatch struct {
 	left    int // keys at the source; -1: it refuses
 	tier    engine.Tier
 	entries []byte
+	leftOut bool // some lent entries were not sent
 }
 
 // report is what a giver says about itself with every batch, in this order.
@@ -77,13 +79,15 @@ func parseBatch(v resp.Value) (b batch, err error) {
 		onlyStrings: r[5].Int != 0,
 	}
 
+	b.slots = make([]slotBatch, 0, len(v.Elems)-1)
 	for _, slot := range v.Elems[1:] {
 		e := slot.Elems
 		if len(e) < slotFields || e[2].Int < 0 {
 			return b, errBadBatch
 		}
 		tier := engine.Tier(min(e[2].Int, int64(engine.TierCold)))
-		b.slots = append(b.slots, slotBatch{slot: e[0].Int, left: int(e[1].Int), tier: tier, entries: e[3].Str})
+		leftOut := len(e) > slotFields && e[slotFields].Int != 0
+		b.slots = append(b.slots, slotBatch{slot: e[0].Int, left: int(e[1].Int), tier: tier, entries: e[3].Str, leftOut: leftOut})
 	}
 
 	return b, nil

@@ -50,7 +50,7 @@ func (p *pair) hasLarge(t *Transfer) bool {
 // beforePart calls fn before each RC.PART, which it counts from 1. An error fails the call.
 func (p *pair) beforePart(fn func(n int) error) {
 	n := 0
-	p.taker.o.Send = func(_ context.Context, _ handoff.Peer, _ bool, args [][]byte) (resp.Value, error) {
+	p.taker.o.Send = func(_ context.Context, _ handoff.Peer, _ bool, args [][]byte, _ *resp.Space) (resp.Value, error) {
 		if string(args[0]) == "RC.PART" {
 			n++
 			if err := fn(n); err != nil {

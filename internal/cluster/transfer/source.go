@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -42,9 +43,10 @@ type source struct {
 	full        handoff.Set             // those of them of which it should keep what it has lent
 	tries       int                     // to tell it
 	told        time.Time
-	unreached   []*Window // by the last batch; they come before their queue
-	sorted      time.Time // see sortByDemand
-	reach       int       // how many slots the last batch had
+	unreached   []*Window   // by the last batch; they come before their queue
+	sorted      time.Time   // see sortByDemand
+	reach       int         // how many slots the last batch had
+	space       *resp.Space // has the last batch; only the goroutine uses it
 
 	id          uint64
 	started     time.Time
@@ -80,7 +82,7 @@ func (t *Transfer) sourceOf(p handoff.Peer) *source {
 	if s == nil {
 		t.changes++
 		s = &source{t: t, peer: p, wake: await.NewSignal(), windows: map[uint16]*Window{}, left: map[uint16]int{},
-			id: t.changes, started: time.Now()}
+			id: t.changes, started: time.Now(), space: new(resp.Space)}
 		t.sources[p] = s
 		t.wg.Go(s.run) // ends when no window is left, or at Close
 	}
@@ -101,7 +103,7 @@ func (s *source) add(w *Window) {
 	s.wake.Notify()
 }
 
-func (s *source) knowsOverlaps() bool { return s.t.o.Overlaps != nil && s.t.o.Overlaps(s.peer) }
+func (s *source) knowsOverlaps() bool { return s.t.has(s.peer, feature.Overlaps) }
 
 // remove forgets a window; mu is held.
 func (s *source) remove(w *Window, tell bool) {
@@ -155,6 +157,10 @@ func (s *source) run() {
 			return
 		}
 		wait = 0
+		if yields := s.t.o.Yields; yields != nil && yields() {
+			wait = paceSlice
+			continue
+		}
 		work, done, more := s.next()
 		switch {
 		case done != nil:

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -48,6 +50,9 @@ func (s *source) fetch(work []*Window, p *pace) (r round, large []begun, err err
 	advanced := r.keys+r.giver.looked > 0
 	for i, slot := range got.slots {
 		work[i].onlyStrings.Store(r.giver.onlyStrings)
+		if slot.leftOut {
+			work[i].full.Store(true)
+		}
 		if slot.left <= 0 {
 			work[i].drain(slot.left < 0)
 		}
@@ -80,17 +85,47 @@ func (s *source) take(work []*Window, p *pace) (batch, error) {
 		pairs = append(pairs, uint64(w.slot), w.From.Ask)
 	}
 
-	if t.o.Paced == nil || !t.o.Paced(s.peer) {
+	if !t.has(s.peer, feature.PacedMoves) {
 		return s.takeMany(work[0], keys, bytes, pairs)
 	}
 
 	q := append([]uint64{t.o.Boot, t.batches.Add(1), uint64(keys), uint64(bytes)}, pairs...)
-	got, err := s.insist(func(ctx context.Context) (resp.Value, error) { return t.call(ctx, s.peer, "RC.BATCH", q) })
+	if least := s.leastWorth(work); least > 0 {
+		q = append(q, uint64(least))
+	}
+
+	got, err := s.insist(func(ctx context.Context) (resp.Value, error) {
+		v, err := t.callInto(ctx, s.space, s.peer, "RC.BATCH", q)
+		if err != nil {
+			s.space = new(resp.Space) // a late reply may still be written into the old one
+		}
+
+		return v, err
+	})
 	if err != nil {
 		return batch{}, err
 	}
 
 	return parseBatch(got)
+}
+
+// leastWorth returns below which worth the source may leave lent entries of these windows out.
+func (s *source) leastWorth(work []*Window) int {
+	if !s.t.has(s.peer, feature.LeanLoans) || slices.ContainsFunc(work, (*Window).needsAll) {
+		return 0
+	}
+
+	saved := !slices.ContainsFunc(work, func(w *Window) bool { return w.Lent && !w.Saved })
+
+	return s.t.eng.LeastWorthOfLoan(saved)
+}
+
+// needsAll tells whether even an entry that finds no room has an effect: it removes an older value, or is reported as old itself.
+func (w *Window) needsAll() bool {
+	w.filtering.RLock()
+	defer w.filtering.RUnlock()
+
+	return w.Replace || w.shared.Load() || slices.ContainsFunc(w.filters, func(f reconcile.Filter) bool { return f.Served })
 }
 
 // takeMany is take for a source of an earlier release.

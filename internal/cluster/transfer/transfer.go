@@ -40,7 +40,8 @@ type Options struct {
 	Engine *engine.Engine
 	Boot   uint64 // of this process
 	// Send sends a command to the Serve of another process. urgent says that a request waits.
-	Send func(ctx context.Context, to handoff.Peer, urgent bool, args [][]byte) (resp.Value, error)
+	// The reply may be put into space.
+	Send func(ctx context.Context, to handoff.Peer, urgent bool, args [][]byte, space *resp.Space) (resp.Value, error)
 	// OnImported is called when a process needs nothing more of the slots exported to it.
 	// In those of full it had no room for some entries that were lent.
 	OnImported func(by handoff.Peer, slots, full []handoff.Range)
@@ -49,10 +50,10 @@ type Options struct {
 	OnOutdated func(slot uint16, name []byte)
 	// Rate and Bytes limit the background import, per second and source; 0: no limit.
 	Rate, Bytes int
-	// Paced tells whether a member has feature.PacedMoves. If it is nil, none has.
-	Paced func(handoff.Peer) bool
-	// Overlaps is the same for feature.Overlaps.
-	Overlaps func(handoff.Peer) bool
+	// Level returns what a member can do. If it is nil, all are of the first release.
+	Level func(handoff.Peer) feature.Level
+	// Yields tells whether the background import should wait for more urgent work. It may be nil.
+	Yields func() bool
 	// Requests counts the clients' requests so far, and those that took SlowRequest or longer. It may be nil.
 	Requests func() (all, slow uint64)
 }
@@ -140,6 +141,10 @@ func (t *Transfer) spawn(fn func()) bool {
 // Background runs fn, unless the Transfer is closed. fn must end soon after its
 // context, which Close ends; Close waits for it.
 func (t *Transfer) Background(fn func(ctx context.Context)) { t.spawn(func() { fn(t.ctx) }) }
+
+func (t *Transfer) has(p handoff.Peer, f feature.Level) bool {
+	return t.o.Level != nil && t.o.Level(p).Has(f)
+}
 
 func (t *Transfer) table() *tables {
 	if tab := t.tables.Load(); tab != nil {
@@ -314,11 +319,19 @@ var errUnknownCommand = errors.New("the previous owner does not know the command
 // call sends a command, whose arguments are numbers and then strings, to a source. name may
 // have two words.
 func (t *Transfer) call(ctx context.Context, to handoff.Peer, name string, numbers []uint64, rest ...[]byte) (resp.Value, error) {
-	args, urgent := bytes.Fields([]byte(name)), strings.HasSuffix(name, "RC.TAKE")
+	return t.callInto(ctx, nil, to, name, numbers, rest...)
+}
+
+func (t *Transfer) callInto(ctx context.Context, space *resp.Space, to handoff.Peer, name string, numbers []uint64, rest ...[]byte) (resp.Value, error) {
+	args := slices.Grow(bytes.Fields([]byte(name)), len(numbers)+len(rest))
+	digits := make([]byte, 0, 6*len(numbers)+20)
 	for _, n := range numbers {
-		args = append(args, strconv.AppendUint(nil, n, 10))
+		first := len(digits)
+		digits = strconv.AppendUint(digits, n, 10)
+		args = append(args, digits[first:])
 	}
-	v, err := t.o.Send(ctx, to, urgent, append(args, rest...))
+
+	v, err := t.o.Send(ctx, to, strings.HasSuffix(name, "RC.TAKE"), append(args, rest...), space)
 	switch {
 	case err != nil || v.Kind != resp.Error:
 		return v, err

@@ -17,6 +17,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -26,6 +27,8 @@ import (
 // pair is a giver, with a slot that is exported to a taker, which serves it and has a
 // window. Calls take as long as delay and batches say, half of it for the answer.
 type pair struct {
+	level feature.Level // of the giver
+
 	tb            testing.TB
 	giver, taker  *Transfer
 	slot          uint16
@@ -63,11 +66,16 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 
 // newPair makes a pair that has not begun: fill the giver, then begin.
 func newPair(tb testing.TB) *pair {
-	p := &pair{tb: tb, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
+	p := &pair{tb: tb, level: feature.PacedMoves, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
 		from: export(peer(0, 1), 5), to: export(peer(1, 1), 5)}
 	p.giver = New(Options{Engine: newEngine(tb, engine.Options{Seed: 1}), OnImported: p.imported})
 	p.taker = New(Options{Engine: newEngine(tb, engine.Options{Seed: 2}), Boot: 1, Send: p.send})
-	p.taker.o.Paced = func(handoff.Peer) bool { return !p.noHeat && !p.noTypes }
+	p.taker.o.Level = func(handoff.Peer) feature.Level {
+		if p.noHeat || p.noTypes {
+			return feature.Strings
+		}
+		return p.level
+	}
 	p.taker.SetPaused(true)
 	p.giver.SetServing(p.slot, true)
 	return p
@@ -130,7 +138,7 @@ func (p *pair) wait(ctx context.Context, of *time.Duration) error {
 }
 
 // send carries a command to the giver, which forgets the keys of RC.TAKE as a legacy source does.
-func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]byte) (resp.Value, error) {
+func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]byte, space *resp.Space) (resp.Value, error) {
 	calls, delay, bare := &p.manies, &p.batch, args
 	if prefix := string(args[0]); prefix == "RC.HEAT" || prefix == "RC.TYPED" {
 		if p.noHeat || p.noTypes && prefix == "RC.TYPED" {
@@ -153,7 +161,7 @@ func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]b
 	if urgent && v.Kind != resp.Error {
 		p.giver.RemoveKeys(p.slot, bare[4:])
 	}
-	return v, p.wait(ctx, delay)
+	return space.Clone(v), p.wait(ctx, delay)
 }
 
 func (p *pair) serve(by handoff.Peer, args [][]byte) resp.Value {

@@ -41,7 +41,7 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 		Summary: "Is RC.HEAT for keys of all databases and types.", Complexity: "that of the command"},
 	{ID: RCPart, Usage: "RC.PART slot:int boot:int ask:int id:int version:int page:int key:string", Flags: Loading | Stale,
 		Summary: "Returns the next pages of a large collection that was exported to the peer.", Complexity: linear("bytes of the part")},
-	{ID: RCBatch, Usage: "RC.BATCH boot:int number:int keys:int bytes:int source=(slot:int ask:int)...", Flags: Loading | Stale,
+	{ID: RCBatch, Usage: "RC.BATCH boot:int number:int keys:int bytes:int source=(slot:int ask:int)... [worth:int]", Flags: Loading | Stale,
 		Summary: "Hands the hottest entries of exported slots over to the peer, and says how fast it may go on.", Complexity: linear("number of keys")},
 	{ID: RCOverlap, Usage: "RC.OVERLAP boot:int source=(slot:int ask:int wants:int fingerprints:string)...", Flags: Loading | Stale,
 		Summary: "Names the keys of exported slots that the peer has already.", Complexity: linear("number of keys")},

@@ -64,6 +64,10 @@ const (
 	SharedScripts Level = 6
 	// Feeds adds CLIENT CAPA feed, by which a proxy hears only what is published at this node.
 	Feeds = SharedScripts
+	// LeanLoans adds to RC.BATCH which lent entries the taker would refuse.
+	LeanLoans = SharedScripts
+	// EmptyReturns keeps no place for a restarted process that says in the gossip that it has no file.
+	EmptyReturns = SharedScripts
 
 	// Current is the level of this build.
 	Current = SharedScripts

@@ -213,3 +213,45 @@ func TestClientThatKeepsGettingMovedIsReported(t *testing.T) {
 		expect(1)
 	})
 }
+
+func TestNodeWithAFileLingeredThoughAllClientsKnew(t *testing.T) {
+	const second = time.Second
+	for name, c := range map[string]struct {
+		slowEvery time.Duration // a second client asks so seldom; 0: there is none
+		least     time.Duration
+		most      time.Duration
+	}{
+		"the only client has learnt": {0, second, 3 * second / 2},
+		"a slow one has yet to come": {1900 * time.Millisecond, 1700 * time.Millisecond, 2*second + second/4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			change := func(o *node.Options) {
+				o.WarmDir = dir
+				o.JoinSteps = 1 // so the first MOVED is under the last View
+			}
+			withKeyOnB(t, change, func(t *testing.T, s *Sim, key string) {
+				quick, err := respclient.Dial(t.Context(), "b:7001", respclient.Options{Dialer: s.Net.Dialer("client")})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer quick.Close()
+				go func() { // ends with the first MOVED
+					for v := (resp.Value{}); v.Kind != resp.Error && await.Sleep(t.Context(), 10*time.Millisecond); {
+						v, _ = quick.Do(t.Context(), resp.AppendCommandStrings(nil, "GET", key))
+					}
+				}()
+				if c.slowEvery > 0 {
+					go askStubbornly(t, s, "b", key, c.slowEvery, time.Hour) // ends with the test
+				}
+				await.Sleep(t.Context(), 100*time.Millisecond)
+
+				began := time.Now()
+				err = s.Get("b").Node.Drain(t.Context())
+				if took := time.Since(began); err != nil || took < c.least || took > c.most {
+					t.Errorf("the drain took %v, want %v to %v: %v", took, c.least, c.most, err)
+				}
+			})
+		})
+	}
+}

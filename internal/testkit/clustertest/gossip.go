@@ -151,6 +151,9 @@ func (m *rumourMember) snapshot() membership.Snapshot {
 		if level, ok := m.r.levels[p.ID]; ok {
 			p.Level = level
 		}
+		if process := m.r.members[p.ID]; process != nil && process.o.Self.Boot == p.Boot {
+			p.Empty = process.o.Empty
+		}
 		s.Members = append(s.Members, p)
 	}
 	slices.SortFunc(s.Members, func(a, b membership.Peer) int { return a.ID.Compare(b.ID) })

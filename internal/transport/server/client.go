@@ -153,8 +153,8 @@ func (s *Server) clients(filters ...filter) []*Session {
 }
 
 // KeysAskedWithin reports whether a connected client's last command was for a key, and so recent.
-// Clients that retry by themselves do not count.
-func (s *Server) KeysAskedWithin(span time.Duration) bool {
+// Clients that retry by themselves do not count, nor do those whose ID except accepts.
+func (s *Server) KeysAskedWithin(span time.Duration, except func(id uint64) bool) bool {
 	now := s.o.Now()
 
 	return slices.ContainsFunc(s.clients(), func(c *Session) bool {
@@ -162,7 +162,7 @@ func (s *Server) KeysAskedWithin(span time.Duration) bool {
 		keyed := cmd != nil && (cmd.FirstKey > 0 || len(cmd.KeySpecs) > 0 || cmd.ID == command.Exec)
 		idle := now.Sub(c.created()).Milliseconds() - c.active.Load()
 
-		return keyed && idle < span.Milliseconds() && !c.TriesAgain()
+		return keyed && idle < span.Milliseconds() && !c.TriesAgain() && !except(c.id)
 	})
 }
 

@@ -1,0 +1,37 @@
+package handoff
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
+)
+
+// Requests wait for slots that are being opened, or take the detour to their previous owner. So that work goes
+// before imports and refills, for which nobody waits. But a member that does not agree must not hold those up.
+
+// opening says until when the opening of slots counts as under way.
+type opening struct {
+	until   atomic.Pointer[time.Time] // nil: no slot waits
+	waiting int                       // slots, when last noted; under Runner.mu
+}
+
+// note follows new targets and each answer.
+func (o *opening) note(b *Barrier) {
+	waiting := b.gained.Len() + b.later.Len()
+
+	switch {
+	case waiting == 0:
+		o.until.Store(nil)
+	case waiting != o.waiting:
+		o.until.Store(new(time.Now().Add(timing.Slow)))
+	}
+	o.waiting = waiting
+}
+
+// OpensSlots reports whether slots wait to be opened here, and that has made progress lately. It takes no lock.
+func (r *Runner) OpensSlots() bool {
+	until := r.opening.until.Load()
+
+	return until != nil && time.Now().Before(*until)
+}

@@ -1,0 +1,157 @@
+package clustertest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
+)
+
+// respawn kills c, and starts it again before anybody has noticed.
+func respawn(s *Sim) {
+	s.Kill("c")
+	s.Add("c", "a", "b")
+}
+
+func withReplica(afterCrash string) func(*node.Options) {
+	return func(o *node.Options) {
+		o.Replicas = 1
+		o.AfterCrash = afterCrash
+	}
+}
+
+func takeovers(s *Sim, names ...string) (slots int) {
+	for _, name := range names {
+		slots += s.Get(name).Node.Barrier().Counts().TakenOver
+	}
+
+	return slots
+}
+
+func TestRespawnedProcessWasGivenAllSlotsWhileItHadNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		afterCrash string
+		level      feature.Level // of b
+		takesOver  bool
+	}{
+		"keep":               {"keep", feature.Current, true},
+		"fade":               {"fade", feature.Current, false},
+		"an earlier release": {"keep", feature.Outages, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				s.Change = withReplica(c.afterCrash)
+				replicaCluster(t, s, 1, "a", "b", "c")
+				s.Rumours.SetLevel(s.ID("b"), c.level)
+				keys := newLedger(t, s)
+				copied(t, s, 1, "a", "b", "c")
+				before := s.Get("a").Node.View()
+
+				respawn(s)
+				keys.write("changed", "new")
+				keys.write("deleted", "")
+				pass(time.Minute)
+				keys.check()
+
+				if slots := takeovers(s, "a", "b"); (slots > ring.Slots/4) != c.takesOver {
+					t.Errorf("the replicas of %d slots have taken over where they were", slots)
+				}
+				if moves := topology.Diff(before, s.Get("a").Node.View()).Moves; len(moves) > 0 {
+					t.Errorf("%d runs of slots have another owner than before", len(moves))
+				}
+			})
+		})
+	}
+}
+
+func TestProcessWithAFileKeepsItsPlace(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = func(o *node.Options) {
+			withReplica("keep")(o)
+			o.WarmDir = dir
+		}
+		replicaCluster(t, s, 1, "a", "b", "c")
+		keys := newLedger(t, s)
+		copied(t, s, 1, "a", "b", "c")
+
+		s.Get("c").Node.Stay()
+		s.Stop("c")
+		s.Add("c", "a", "b")
+		keys.check()
+
+		if slots := takeovers(s, "a", "b"); slots > 0 {
+			t.Errorf("%d slots were taken over", slots)
+		}
+	})
+}
+
+// TestCrashLoopLosesNoKey ends each process at another point of its join.
+func TestCrashLoopLosesNoKey(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Gossip = NewGossipNet(s.Net)
+		s.Change = withReplica("keep")
+		replicaCluster(t, s, 1, "a", "b", "c")
+		keys := newLedger(t, s)
+		copied(t, s, 1, "a", "b", "c")
+
+		for _, life := range []time.Duration{0, 0, 50, 150, 300, 500, 800, 1500, 4000, 0} {
+			respawn(s)
+			pass(life * time.Millisecond)
+		}
+
+		pass(time.Minute)
+		keys.check()
+		wantNoFading(t, s)
+	})
+}
+
+func TestRespawnedProcessRedirectsDuringTheTakeover(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Gossip = NewGossipNet(s.Net)
+		s.Change = withReplica("keep")
+		replicaCluster(t, s, 1, "a", "b", "c")
+		key := keyOf(ownedBy(t, s.Get("a"), "c", nil))
+		s.Do("c", "SET", key, "v")
+		copied(t, s, 1, "a", "b", "c")
+
+		s.Kill("c")
+		c := s.Open("c", nil, "a:7001", "b:7001")
+		started := make(chan error)
+		go func() { started <- c.Node.Start(t.Context()) }()
+
+		began := time.Now()
+		v, path := s.Follow(1, "c", "GET", key)
+		if took := time.Since(began); v.Text() != "v" || took > 200*time.Millisecond {
+			t.Errorf("by %v after %v: %q", path, took, v.Text())
+		}
+		if err := <-started; err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+func TestLeaveGossipedOnAfterAllHadHeard(t *testing.T) {
+	for silent, most := range map[bool]time.Duration{false: 300 * time.Millisecond, true: 3500 * time.Millisecond} {
+		simulate(t, func(t *testing.T, s *Sim) {
+			s.Gossip = NewGossipNet(s.Net)
+			replicaCluster(t, s, 0, "a", "b")
+			s.Add("c", "a")
+			pass(10 * time.Second)
+			if silent {
+				s.Net.Cut("b", "c")
+			}
+
+			began := time.Now()
+			if err := s.Get("c").Node.Drain(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(began); took > most || s.Get("a").Node.View().Len() != 2 || s.Get("b").Node.View().Len() != 2 {
+				t.Errorf("silent = %v: after %v, a has %s, and b %s", silent, took, members(s.Get("a").Node.View()), members(s.Get("b").Node.View()))
+			}
+		})
+	}
+}
