@@ -91,7 +91,12 @@ func (s *shard) eachInPage(maps []HeatMap, fn func(m *HeatMap, s *shard, l loc, 
 
 	var buckets bucketSet
 	for _, m := range maps[:n] {
-		buckets |= s.beginWalk(g, m.Slot)
+		if s.slot(m.Slot).keys > 0 {
+			buckets |= s.bucketsOf(g, m.Slot)
+		}
+	}
+	if n == 1 { // a group reads most of the page anyway
+		buckets = s.beginWalk(g, maps[0].Slot)
 	}
 
 	s.eachIn(g, buckets, func(l loc, r record) {
