@@ -26,7 +26,7 @@ const (
 var keepTopic = peer.Topic[given, peer.None]{Name: "SCRIPTKEEP", Wait: answerWait}
 
 type given struct {
-	Era int64
+	Era   int64
 	Words []string // for each script its digest, whether it was loaded, and its source
 }
 
@@ -57,8 +57,8 @@ func (s *Service) leave() { s.leaveWithHolders(true) }
 
 // leaveWithHolders gives each holder what it has not had, or everything, and reports whether there was anything.
 func (s *Service) leaveWithHolders(everything bool) (busy bool) {
-	s.holding.Lock()
-	defer s.holding.Unlock()
+	s.holding <- struct{}{}
+	defer func() { <-s.holding }()
 
 	had := s.holders // the count of offers up to which each has had the scripts
 	s.holders = map[process]uint64{}

@@ -36,12 +36,12 @@ const (
 var findTopic = peer.Topic[wanted, found]{Name: "SCRIPTFIND", Wait: answerWait}
 
 type wanted struct {
-	Era int64
+	Era     int64
 	Digests []string
 }
 
 type found struct {
-	Era int64              `json:"era"`
+	Era     int64               `json:"era"`
 	Scripts []exec.ScriptSource `json:"scripts"`
 }
 
@@ -68,18 +68,18 @@ type Service struct {
 	ctx    context.Context
 	spares spares
 	wake   await.Signal
-	known atomic.Int64 // the latest era that the others have been told of, or have told
+	known  atomic.Int64 // the latest era that the others have been told of, or have told
 
 	mu     sync.Mutex
 	silent map[topology.NodeID]bool // no command waits for these again until they have answered
 
-	holding sync.Mutex
+	holding chan struct{}      // full while holders is in use; a mutex that is held over a call would stop virtual time
 	holders map[process]uint64 // see leaveWithHolders
 }
 
 // New makes the Service of a node that ends with ctx.
 func New(ctx context.Context, o Options) *Service {
-	s := &Service{o: o, ctx: ctx, wake: await.NewSignal(), silent: map[topology.NodeID]bool{}}
+	s := &Service{holding: make(chan struct{}, 1), o: o, ctx: ctx, wake: await.NewSignal(), silent: map[topology.NodeID]bool{}}
 	o.Scripts.Watch(s.wake.Notify)
 	return s
 }

@@ -18,7 +18,7 @@ const (
 // calls them here, so they cost little and displace none of the node's own.
 type spares struct {
 	mu     sync.Mutex
-	era int64
+	era    int64
 	bySHA  map[string]*list.Element // of exec.ScriptSource
 	loaded shelf
 	evaled shelf
