@@ -53,9 +53,10 @@ type heatPass struct {
 	wanted wantedKeys
 	warm   handoff.Set // slots whose last map named a key
 
-	// settled are slots whose copies have been a reserve, which takes no heat. They get a round of their own.
-	settled   slotCount
-	ofSettled bool // the present one is such a round
+	// Some slots get extra rounds, which name all their keys that are in use.
+	settled  slotCount // once: their copies have been a reserve, which takes no heat
+	refilled retries
+	extra    bool // the present round is one of those
 
 	// A round that does not walk has all its uses, sorted, and those of walk.group that it has yet to list.
 	walks         bool
@@ -71,6 +72,37 @@ type heatPass struct {
 	began, ended int64
 	since        int64 // when the round before began; 0: the receiver may not know any heat
 	next         int64 // when the next portion is due
+}
+
+// retries are slots whose keys are offered again, ever more seldom. After a crash a holder has little room at
+// first, and declines even hot keys. Those must not have to wait for their next read.
+type retries struct {
+	slots    handoff.Set
+	at, wait int64 // ms
+}
+
+const firstRetry, lastRetry = 4_000, 256_000
+
+func (r *retries) add(slot uint16, now int64) {
+	r.slots.Add(slot)
+	r.wait = firstRetry
+	r.at = now + r.wait
+}
+
+// take returns the slots if they are due.
+func (r *retries) take(now int64) (due handoff.Set) {
+	if now < r.at {
+		return due
+	}
+
+	due = r.slots
+	r.wait *= 2
+	r.at = now + r.wait
+	if r.wait > lastRetry {
+		*r = retries{}
+	}
+
+	return due
 }
 
 // lists reports whether the receiver is told heat by lists, and with each value.
@@ -97,12 +129,11 @@ func (t *target) allowHeat() {
 		return
 	}
 
-	settled := h.settled
-	h.settled = slotCount{}
-	h.ofSettled = settled.n > 0 && !h.due
-	if h.ofSettled {
+	extra := t.extraSlots(now)
+	h.extra = extra.n > 0 && !h.due
+	if h.extra {
 		h.walks = true
-		h.walk.todo = settled
+		h.walk.todo = extra
 		return
 	}
 
@@ -134,6 +165,21 @@ func (t *target) allowHeat() {
 	h.due = false
 	h.hits = hits
 	h.began = now
+}
+
+// extraSlots takes those that are due for an extra round. mu is held.
+func (t *target) extraSlots(now int64) slotCount {
+	h := &t.heat
+	slots := h.settled
+	h.settled = slotCount{}
+
+	if t.lists() && t.census.lacks && !t.refill.underWay() {
+		for slot := range h.refilled.take(now).And(t.slots[copyFills].Set).All() {
+			slots.add(slot)
+		}
+	}
+
+	return slots
 }
 
 // listsAll tells whether a round has to name the unused keys too. An earlier release ages no copy by itself.
@@ -188,7 +234,7 @@ func (t *target) addHeat(w *writer) time.Duration {
 		o := &t.s.o
 		share := 1000 * t.s.receivers()
 		h.next = now + int64(max(share*names/o.Rate, share*len(w.b.list)/o.Bytes))
-		if !h.ofSettled {
+		if !h.extra {
 			h.ended = h.next
 		}
 	}
@@ -203,7 +249,7 @@ func (t *target) listPortion(w *writer) (names int) {
 
 	// Times of access are whole seconds of a coarse clock.
 	recent := uint32(min((w.b.Sent-h.since)/1000+2, math.MaxUint16))
-	if h.ofSettled {
+	if h.extra {
 		recent = math.MaxUint16
 	}
 	visit := func(k engine.KeyHeat) {
@@ -231,7 +277,7 @@ func (t *target) listPortion(w *writer) (names int) {
 		w.b.add(recordAged, 0, 0, slots)
 	}
 	w.b.scratch = slots
-	if !h.ofSettled {
+	if !h.extra {
 		h.keys += int64(looked)
 	}
 
@@ -243,7 +289,7 @@ func (t *target) addHeatMaps(w *writer) (looked int) {
 	h := &t.heat
 	for h.walk.underWay() && looked < heatKeys && w.room() && w.b.Len()+stepSlots < MaxRecords-slotlessRecords {
 		keys := h.walk.nextGroup(t.s.eng)
-		if !h.ofSettled {
+		if !h.extra {
 			h.keys += keys
 		}
 		if keys == 0 || keys > maxMapped {

@@ -266,7 +266,7 @@ func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bo
 		return !p.keeps
 	}
 
-	if p.lends() && p.tx.Beneath(p.leastWorth, name, it, heat) {
+	if p.lends() && p.t.eng.Beneath(p.leastWorth, name, it, heat) {
 		p.out.stayed++
 		p.leftOut = true
 		return false

@@ -11,7 +11,7 @@ import (
 const WorthOfOneRead = rank.Read
 
 // LeastWorthOfLoan returns below which Heat.Worth AddToWindow would now refuse a lent entry; saved is as in Arrival.
-// It is 0 if that depends on more than Txn.Beneath looks at.
+// It is 0 if that depends on more than Beneath looks at.
 func (e *Engine) LeastWorthOfLoan(saved bool) (least int) {
 	p := e.policy.Load()
 	if p.custom || !p.evicts || p.volatile || e.classes != nil || !e.Full() {
@@ -26,12 +26,12 @@ func (e *Engine) LeastWorthOfLoan(saved bool) (least int) {
 }
 
 // Beneath reports whether an engine would refuse an entry of this one, given its LeastWorthOfLoan.
-func (t *Txn) Beneath(least int, name []byte, it Item, heat Heat) bool {
+func (e *Engine) Beneath(least int, name []byte, it Item, heat Heat) bool {
 	// The other engine may have room for these by quotas of its own.
 	lasting := it.Type != TypeString && it.Deadline == 0
 	if heat.Worth() >= least || heat.Marked() || lasting {
 		return false
 	}
 
-	return !t.s.e.inKeyClass(dbkey.Split(name))
+	return !e.inKeyClass(dbkey.Split(name))
 }
