@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 func TestStreamFollowedOneBatchForEachRoundTrip(t *testing.T) {
@@ -222,6 +223,34 @@ func TestFewReadsHadAllKeysWalkedEveryTenSeconds(t *testing.T) {
 		readFor(60)
 		if walkedAt() == before {
 			t.Error("no round has walked the keys, though there was a read for each")
+		}
+	})
+}
+
+// Keys that must not idle fill the list of uses again after each round.
+func TestLongListOfUsesBeganRoundsWithoutAnyRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSharingTest(t, StreamOptions{}, 0.25)
+		defer s.close()
+		if err := s.to.SetMaxBytes(2 << 20); err != nil {
+			t.Fatal(err)
+		}
+		s.plan()
+		s.store("cold", 12_000, strings.Repeat("v", 150))
+		<-time.After(time.Minute)
+		synctest.Wait()
+
+		receiver := s.streams.plan.Load().receivers[0]
+		receiver.mu.Lock()
+		receiver.used = pendingUses{uses: make([]engine.Use, receiver.mostUses()/2), complete: true}
+		before := receiver.heat.began
+		receiver.mu.Unlock()
+
+		<-time.After(5 * time.Second)
+		synctest.Wait()
+
+		if receiver.heat.began != before {
+			t.Error("a round has begun")
 		}
 	})
 }

@@ -137,7 +137,7 @@ func (t *target) allowHeat() {
 		return
 	}
 
-	if !h.due && !t.roundIsDue(hits-h.hits, now) && len(t.used.uses) < t.mostUses()/2 {
+	if !h.due && !t.roundIsDue(hits-h.hits, now) && !t.readsFillUses(hits-h.hits) {
 		return
 	}
 
@@ -180,6 +180,14 @@ func (t *target) extraSlots(now int64) slotCount {
 	}
 
 	return slots
+}
+
+// readsFillUses tells whether an early round keeps the list of uses from overflowing. Its length alone does not:
+// keys that must not idle are in it again after each round.
+func (t *target) readsFillUses(reads int64) bool {
+	half := t.mostUses() / 2
+
+	return len(t.used.uses) >= half && reads >= int64(half)
 }
 
 // listsAll tells whether a round has to name the unused keys too. An earlier release ages no copy by itself.
