@@ -63,7 +63,9 @@ func (s *shard) mark(i int, bits uint32, on bool) {
 	s.sums.valid = false
 
 	slot := s.slotNumber(i)
-	if word, bit := &s.e.served[slot/64], uint64(1)<<(slot%64); c&cellServing != 0 {
+	word := &s.e.served[slot/64]
+	bit := uint64(1) << (slot % 64)
+	if c&cellServing != 0 {
 		word.Or(bit)
 	} else {
 		word.And(^bit)
