@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,7 +115,7 @@ func (m scriptMessages) Receivers(channel []byte, shard bool) int {
 // relay queues a message for every other member.
 func (c *messageRelay) relay(channel, message []byte) {
 	p := c.n.pub.Load()
-	if p.view.Len() < 2 {
+	if p.view.Len()+len(p.returning) < 2 {
 		return
 	}
 	pair := make([]byte, 0, len(channel)+len(message))
@@ -126,9 +127,12 @@ func (c *messageRelay) relay(channel, message []byte) {
 		return
 	}
 	for i := range p.view.Len() {
-		if m := p.view.Member(i); m.ID != p.self {
+		if m := p.view.Member(i); m.ID != p.self && !slices.Contains(p.returning, m.Addr()) {
 			c.relayTo(m.Addr(), channel, message)
 		}
+	}
+	for _, addr := range p.returning {
+		c.relayTo(addr, channel, message)
 	}
 }
 

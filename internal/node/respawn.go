@@ -26,7 +26,8 @@ const standingPoll = 10 * time.Millisecond
 // crash is the former process of a member that has come back empty.
 type crash struct {
 	topology.Member
-	until time.Time // the members wait no longer for the join
+	successor string    // its address
+	until     time.Time // the members wait no longer for the join
 }
 
 // forgoesPlace is membership.Options.Empty.
@@ -45,7 +46,7 @@ func (w *viewWriter) withCrashes(snap membership.Snapshot, old *published, now t
 
 		c, known := w.crashes[p.ID]
 		if before := old.formerProcess(&p.Member); before != nil && snap.Features().Has(feature.EmptyReturns) {
-			c = crash{*before, now.Add(restartHold)}
+			c = crash{*before, p.Addr(), now.Add(restartHold)}
 			known = true
 		}
 		if left := c.until.Sub(now); known && left > 0 {
@@ -59,6 +60,15 @@ func (w *viewWriter) withCrashes(snap membership.Snapshot, old *published, now t
 	snap.Members = members
 
 	return snap, again
+}
+
+// returning returns where the successors run that withCrashes has left out. They have subscribers already.
+func (w *viewWriter) returning() (addrs []string) {
+	for _, c := range w.crashes {
+		addrs = append(addrs, c.successor)
+	}
+
+	return addrs
 }
 
 // sooner returns the shorter of two times, of which 0 means never.

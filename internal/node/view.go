@@ -30,6 +30,8 @@ type published struct {
 	departed departures
 	topology *introspect.Topology // the replies of CLUSTER
 	absent   introspect.Absentees
+
+	returning []string // addresses of processes that run, while the View shows their crash
 }
 
 // newPublished builds what requests read; old may be nil.
@@ -211,6 +213,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		return again
 	}
 	p := n.newPublished(v, snap, old)
+	p.returning = n.views.returning()
 	if old != nil {
 		p.absent = old.absent.After(old.view, v, time.Now(), n.control.LeftForGood)
 		p.topology.ListAbsent(p.absent)

@@ -1,11 +1,14 @@
 package clustertest
 
 import (
+	"bufio"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -154,4 +157,47 @@ func TestLeaveGossipedOnAfterAllHadHeard(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSubscriberOfARespawnedProcessMissedMessages(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Clock = func(string) func() time.Time { return time.Now } // attaches the servers, which have the subscribers
+		s.Gossip = NewGossipNet(s.Net)
+		s.Change = withReplica("keep")
+		replicaCluster(t, s, 1, "a", "b", "c")
+
+		s.Kill("c")
+		c := s.Open("c", nil, "a:7001", "b:7001")
+		subscriber, err := s.Net.Dialer("client")(t.Context(), "c:7001")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer subscriber.Close()
+
+		var heard atomic.Int64
+		go func() { // ends with the connection
+			for lines := bufio.NewScanner(subscriber); lines.Scan(); {
+				if lines.Text() == "hello" {
+					heard.Add(1)
+				}
+			}
+		}()
+		if _, err := subscriber.Write(resp.AppendCommandStrings(nil, "SUBSCRIBE", "news")); err != nil {
+			t.Fatal(err)
+		}
+
+		started := make(chan error)
+		go func() { started <- c.Node.Start(t.Context()) }()
+
+		const messages = 300
+		for range messages {
+			pass(10 * time.Millisecond)
+			s.Do("a", "PUBLISH", "news", "hello")
+		}
+		pass(time.Second)
+
+		if err := <-started; err != nil || heard.Load() != messages {
+			t.Errorf("the subscriber has heard %d of %d messages: %v", heard.Load(), messages, err)
+		}
+	})
 }

@@ -159,7 +159,7 @@ func (s *Server) KeysAskedWithin(span time.Duration, except func(id uint64) bool
 
 	return slices.ContainsFunc(s.clients(), func(c *Session) bool {
 		cmd := c.last.Load()
-		keyed := cmd != nil && (cmd.FirstKey > 0 || len(cmd.KeySpecs) > 0 || cmd.ID == command.Exec)
+		keyed := cmd != nil && (cmd.FirstKey > 0 || len(cmd.KeySpecs) > 0 || cmd.ID == command.Exec || cmd.ID == command.Wait)
 		idle := now.Sub(c.created()).Milliseconds() - c.active.Load()
 
 		return keyed && idle < span.Milliseconds() && !c.TriesAgain() && !except(c.id)
