@@ -10,6 +10,9 @@ type seeds struct {
 	more  Discovery
 }
 
+// Source returns the discovery without the fixed seeds, which hide its failures.
+func (s seeds) Source() Discovery { return s.more }
+
 func (s seeds) Seeds(ctx context.Context) ([]string, error) {
 	all := append([]string(nil), s.fixed...)
 	if s.more == nil {

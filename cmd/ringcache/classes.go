@@ -143,7 +143,7 @@ func classLines(w io.Writer, classes []controlapi.Class) {
 		u := c.Use
 		remarks := yes(c.AtQuota, "; at its quota on "+c.Fullest) +
 			yes(u.UsualQuota > 0 && u.Quota > u.UsualQuota+u.UsualQuota/100, "; grown from "+bytesText(u.UsualQuota)+" for an absent member") +
-			yes(c.Unused(), "; it matches no key, so it protects nothing (`ringcache classes` shows its patterns)")
+			yes(c.Unused(), "; it matches no key, so it protects nothing (`ringcache classes` shows its patterns; docs/develop/frameworks.md has those of Laravel and others)")
 
 		fmt.Fprintf(w, "class\t%s: %s, replicas %s, %d evicted%s\n", u.Name, memoryText(u.Bytes, u.Quota), bytesText(u.ReplicaBytes),
 			u.Evicted, remarks)

@@ -34,7 +34,7 @@ ID, a unique prefix of one, or host:port. See docs/operate/operations.md.`,
 		Args: subcommandArgs,
 		RunE: help,
 	}
-	cmd.AddCommand(newClusterStatus(), newClusterNodes(), newClusterMemory(), newClusterSlots(), newClusterPlan(), newClusterWeight(), newClusterDrain(), newClusterRestart(), newClusterStop(), newClusterTrust(),
+	cmd.AddCommand(newClusterStatus(), newClusterNodes(), newClusterMemory(), newClusterSlots(), newClusterPlan(), newClusterWeight(), newClusterDrain(), newClusterForget(), newClusterRestart(), newClusterStop(), newClusterTrust(),
 		newClusterMaxValue(), newClusterPin(), newClusterUnpin(), newClusterPins(), newClusterGroup(), newClusterUngroup(), newClusterEvents(), newClusterWait(), newClusterLink())
 	return cmd
 }

@@ -50,6 +50,9 @@ func change(cmd *cobra.Command, verb, done string) *cobra.Command {
 			text += ", and is back as a new process: to keep it away, stop whatever starts it again"
 		}
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), text)
+		if gone && !back {
+			fmt.Fprintln(cmd.ErrOrStderr(), "it joins again if it is started; under systemd, run `systemctl disable ringcache` on its machine")
+		}
 		return err
 	})
 }
@@ -88,7 +91,7 @@ func findNode(cmd *cobra.Command, c *controlclient.Client, name string) (*contro
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("no member is called %q; `ringcache cluster nodes` lists them", name)
+		return nil, fmt.Errorf("no member is called %q; `ringcache cluster nodes` lists them, and \"cluster forget\" dismisses one that has gone", name)
 	case 1:
 		return found[0], nil
 	}
@@ -172,12 +175,22 @@ restarts until you change it in its configuration; other nodes lose it at a rest
 
 func newClusterDrain() *cobra.Command {
 	return change(&cobra.Command{
-		Use: "drain NODE", SuggestFor: []string{"remove", "rm", "delete", "del-node", "forget", "leave"},
+		Use: "drain NODE", SuggestFor: []string{"remove", "rm", "delete", "del-node", "leave"},
 		Short: "Make a node hand over its slots and exit", Args: cobra.ExactArgs(1), Example: "  ringcache cluster drain 127.0.0.1:7003",
 		Long: `Make a node hand over its slots, leave the cluster for good and exit. Keep its
 supervisor from restarting it. For a restart, send SIGTERM instead: the node then also
 saves its entries if it has a data directory, and the cluster expects it back.`,
 	}, "DRAIN", "has left the cluster")
+}
+
+func newClusterForget() *cobra.Command {
+	return order(&cobra.Command{
+		Use: "forget NODE", SuggestFor: []string{"dismiss"}, Short: "End the warnings about a node that has gone for good",
+		Args: cobra.ExactArgs(1), Example: "  ringcache cluster forget 127.0.0.1:7003",
+		Long: `Say that a node which has stopped or died will not return. Findings, the status and
+"cluster wait" then leave it out. No key changes, and the node can still join again.
+To remove a node that runs, use "cluster drain".`,
+	}, "FORGET", func(args []string, _ string) string { return args[0] + " is no longer expected" })
 }
 
 func newClusterStop() *cobra.Command {

@@ -48,7 +48,7 @@ Without it, withheld keys are only a warning.
 
 Without --nodes it also waits for a member that has stopped and may be restarting: while
 a node runs at its address, and otherwise for 30 s after it went or half the timeout. It
-then goes on with a warning. A node removed by "cluster drain" is not waited for.
+then goes on with a warning. One that was drained or forgotten is not waited for.
 
 On a timeout the exit code is 1 and the reason is printed to standard error.`,
 	}
@@ -79,7 +79,9 @@ On a timeout the exit code is 1 and the reason is printed to standard error.`,
 		}
 		if goal.patience.Absence > 0 {
 			for _, a := range s.Absent {
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s went %v ago and has not come back; to wait for it, give --nodes\n", a.Addr, a.Ago())
+				if !a.Unlisted {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s went %v ago and has not come back; to wait for it, give --nodes\n", a.Addr, a.Ago())
+				}
 			}
 		}
 		if text := withheldText(&s); text != "" {

@@ -23,6 +23,8 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
+const defaultNodeAddr = "127.0.0.1:7001"
+
 // accessFlags say who connects, and whether by TLS.
 type accessFlags struct {
 	user, password                  string
@@ -168,7 +170,7 @@ func checkAddrs(addrs []string) error {
 // operator completes a command that talks to a running cluster: it adds the flags for
 // connecting, and calls run with a client.
 func operator(cmd *cobra.Command, run func(c *controlclient.Client, args []string) error) *cobra.Command {
-	addrs := cmd.Flags().StringSlice("addr", []string{"127.0.0.1:7001"}, "addresses of members, of which the first that answers is used; or one redis://, rediss:// or unix:// URL")
+	addrs := cmd.Flags().StringSlice("addr", []string{defaultNodeAddr}, "addresses of members, of which the first that answers is used; or one redis://, rediss:// or unix:// URL")
 	var access accessFlags
 	access.addInherited(cmd, addrs)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
@@ -185,11 +187,21 @@ func operator(cmd *cobra.Command, run func(c *controlclient.Client, args []strin
 		}
 		defer c.Close()
 		if err := run(c, args); err != nil {
-			return plain(err)
+			return plain(adviseAddress(err, cmd, *addrs))
 		}
 		return nil
 	}
 	return cmd
+}
+
+// adviseAddress explains a refusal at the default address. A node of a cluster seldom listens on loopback.
+func adviseAddress(err error, cmd *cobra.Command, addrs []string) error {
+	isDefault := !cmd.Flags().Changed("addr") && slices.Equal(addrs, []string{defaultNodeAddr})
+	if !isDefault || !strings.Contains(err.Error(), defaultNodeAddr) || !strings.Contains(err.Error(), "refused") {
+		return err
+	}
+
+	return fmt.Errorf("%w\n  if the node listens elsewhere, give --addr HOST:PORT, or its file with --config, such as /etc/ringcache/ringcache.yaml", err)
 }
 
 // plain rewords a node's error reply, or an interruption, for the user.

@@ -43,6 +43,10 @@ func (n wiring) openControl() service.Service {
 	o.Summarize, o.MaxValue = h.summarize, n.valueLimit()
 	o.Features = n.Features
 	o.Databases = n.o.Databases
+	o.Gone = func() []controlapi.Gone { return n.collector.Gone() }
+	if n.o.Discovers {
+		o.Discovery = n.o.Discovery
+	}
 	n.control = control.New(n.ctx, host{n.Node}, o)
 
 	return n.control
@@ -105,6 +109,9 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 		wg.Go(func() { f.SeedsGone = n.goneSeeds() }) // ends within ProbeWait
 		f.Unreached = n.conns.Unreached(control.ProbeWait)
 		wg.Wait()
+	}
+	if probe && n.front != nil {
+		f.OwnerOnlyProxies = n.front.OwnerOnlyProxies(n.o.Host)
 	}
 }
 

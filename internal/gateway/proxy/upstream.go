@@ -312,6 +312,9 @@ func (u *upstream) interview(x *respclient.Exclusive, sh *shape) (err error) {
 				"allow ring|window for the proxy's user, or give the proxy the same max-value", "err", status.Err())
 		}
 	}
+	if sh.native && sh.cluster && u.side == New && !u.p.o.ReplicaReads {
+		ask("CLIENT", "CAPA", replycode.CapaOwnerOnly+u.p.o.Addr) // this connection stays, also while no client is there
+	}
 	u.sharesScripts.Store(sharesScripts(fields))
 	sh.allowsAll = sh.native && u.o.Username == "" && allowsAll(ask("ACL", "GETUSER", "default"))
 	sh.databases = databasesIn(ask("CONFIG", "GET", "*databases"), sh.cluster)

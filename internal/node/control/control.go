@@ -94,6 +94,11 @@ type Options struct {
 	Features  func() *feature.Cluster  // what the members can do
 	Recorder  Recorder
 	Placement ring.Placement // nil: the one that the View names
+
+	// Gone lists the former members that the node's history knows, the latest first.
+	Gone func() []controlapi.Gone
+	// Discovery is that of the node, or nil.
+	Discovery membership.Discovery
 }
 
 // Service answers operators for one node.

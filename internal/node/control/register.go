@@ -74,6 +74,7 @@ func (s *Service) Register(r *service.Registry) {
 	s.handleQuestions(s.o.Members)
 	s.handleOrders(s.o.Members)
 	s.registerSettings(r)
+	s.registerAbsences(r)
 	r.Hook(service.Hooks{Run: s.changeLoop, Joined: s.learnRates, Figures: s.fillStats})
 }
 

@@ -190,7 +190,7 @@ func (s *Service) rows(sel selection, w *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	h := controlapi.History{Node: r.ID, Addr: r.Addr, OffsetMS: r.Clock.Offset, ClockMS: r.Clock.Error, Columns: []string{"at_ms", "span_ms"}, Gone: s.gone()}
+	h := controlapi.History{Node: r.ID, Addr: r.Addr, OffsetMS: r.Clock.Offset, ClockMS: r.Clock.Error, Columns: []string{"at_ms", "span_ms"}, Gone: s.Gone()}
 	for i := history.Commands; i < history.NumSeries; i++ {
 		h.Columns = append(h.Columns, i.String())
 	}
@@ -211,9 +211,9 @@ func (s *Service) rows(sel selection, w *resp.Writer) error {
 	return nil
 }
 
-// gone lists the members that went within a day and are not back, latest first, as this node and
+// Gone lists the members that went within a day and are not back, latest first, as this node and
 // those whose tracks it keeps have seen it.
-func (s *Service) gone() (out []controlapi.Gone) {
+func (s *Service) Gone() (out []controlapi.Gone) {
 	listed, now := map[string]bool{}, s.o.Now()
 	for _, m := range s.o.Members() {
 		listed[m.ID] = true

@@ -236,7 +236,7 @@ func (a *Analysis) sumOver(s history.Series, from, to int64) (sum, peak int64) {
 func (a *Analysis) mean(s history.Series, from, to int64) float64 {
 	var sum, seconds float64
 	for sec := from / second; sec*second < to; sec++ {
-		if t := a.at(sec); t != nil {
+		if t := a.at(sec); t != nil && t.v[s] >= 0 {
 			sum, seconds = sum+float64(t.v[s]), seconds+1
 		}
 	}

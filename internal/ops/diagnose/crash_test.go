@@ -26,13 +26,13 @@ func TestCrashIsJudgedByWhatWasInherited(t *testing.T) {
 		lost       int64
 		says       string
 	}{
-		"all were copied":     {"keep", h.Values{}, []int{5000, 5000}, 0, "needs nothing"},
-		"but they will fade":  {"fade", h.Values{}, []int{5000, 5000}, 0, "With after-crash: keep"},
-		"the heirs were full": {"keep", h.Values{}, []int{0, 1000}, 9000, "9,000 of its 10,000 keys"},
-		"in a refill":         {"keep", h.Values{h.AwaitedKeys: 20_000}, []int{10_000, 10_000}, 10_000, "of its 30,000 keys"},
-		"copies have expired": {"keep", h.Values{h.Expired: 200}, []int{4900, 4900}, 0, "needs nothing"},
-		"one heir is silent":  {"keep", h.Values{h.CopiedKeys: 2500, h.MeasuredKeys: 10_000}, []int{1200}, 7500, "About 7,500"},
-		"nothing is measured": {"keep", h.Values{}, nil, 0, "not known"},
+		"all were copied":       {"keep", h.Values{}, []int{5000, 5000}, 0, "needs nothing"},
+		"but they will fade":    {"fade", h.Values{}, []int{5000, 5000}, 0, "With after-crash: keep"},
+		"the heirs were full":   {"keep", h.Values{}, []int{0, 1000}, 9000, "9,000 of its 10,000 keys"},
+		"in a refill":           {"keep", h.Values{h.AwaitedKeys: 20_000}, []int{10_000, 10_000}, 10_000, "of its 30,000 keys"},
+		"replicas have expired": {"keep", h.Values{h.Expired: 200}, []int{4900, 4900}, 0, "needs nothing"},
+		"one heir is silent":    {"keep", h.Values{h.CopiedKeys: 2500, h.MeasuredKeys: 10_000}, []int{1200}, 7500, "About 7,500"},
+		"nothing is measured":   {"keep", h.Values{}, nil, 0, "not known"},
 	} {
 		c := newCluster(1)
 		c.choose(tc.afterCrash)

@@ -53,7 +53,7 @@ func TestFindingsThatMisled(t *testing.T) {
 			c.news("n4:7001", "n4:7001", event.New(event.Restarted))
 			c.run(70, nil)
 		}},
-		"one copy made up for two nodes": {"no copy left", "needs nothing", func(c *cluster) {
+		"one copy made up for two nodes": {"no replica left", "needs nothing", func(c *cluster) {
 			c.Replicas = 1
 			c.kill(event.CauseRefused)
 			c.news("n4:7001", "n4:7001", event.New(event.Dead))

@@ -20,7 +20,7 @@ const (
 
 // stopped finds a member that has left in good order, was not drained, and has neither returned nor been replaced.
 func stopped(s *draft, m *member) *Finding {
-	if m.Health != Left || s.AtMS-m.exit.AtMS < restartTakes || !s.awaited(m) {
+	if m.Health != Left || s.AtMS-m.exit.AtMS < restartTakes || s.dismissed(m) || !s.awaited(m) {
 		return nil
 	}
 
@@ -32,8 +32,23 @@ func stopped(s *draft, m *member) *Finding {
 
 	return f.detail(say("The other nodes serve its slots, with less memory in all.", "其他节点已接管它的槽，但总内存变少了。")).
 		step(say("On {0}, read why it does not start.", "在 {0} 上查看未能启动的原因。", m.Addr), s.systemd("journalctl -u ringcache -n 50")).
-		step(say("If it is gone for good, this ends after an hour. `ringcache cluster drain` removes a node without a warning.",
-			"若它已被永久移除，本提示将在一小时后消失。用 `ringcache cluster drain` 移除节点不会触发告警。"), "")
+		step(s.ifGoneForGood(m))
+}
+
+func (s *draft) ifGoneForGood(m *member) (text Words, command string) {
+	return say("If it is gone for good, tell the cluster.", "若它已被永久移除，请告知集群。"), s.ringcache("cluster forget " + ShellWord(m.Addr))
+}
+
+// forgotten reports whether an operator has said that a member, which has gone, will not return.
+func (s *draft) forgotten(m *member) bool {
+	return s.find(event.Forgotten, m.ID, m.exit.AtMS, s.AtMS) != nil
+}
+
+// dismissed reports whether an operator or discovery says so.
+func (s *draft) dismissed(m *member) bool {
+	unlisted := s.find(event.Unlisted, m.ID, m.exit.AtMS, s.AtMS)
+
+	return s.forgotten(m) || (unlisted != nil && s.find(event.Listed, m.ID, unlisted.AtMS, s.AtMS) == nil)
 }
 
 // awaited reports whether `cluster wait` counts a member as absent, and no replacement had joined beforehand.
@@ -43,7 +58,7 @@ func (s *draft) awaited(m *member) bool {
 		events = append(events, e.Event.Event)
 	}
 
-	absent := controlapi.AbsentOf(events, s.AtMS)
+	absent := slices.DeleteFunc(controlapi.AbsentOf(events, s.AtMS), func(a controlapi.Absent) bool { return a.Unlisted })
 	vacant := 1 + slices.IndexFunc(absent, func(a controlapi.Absent) bool { return a.ID == m.ID })
 
 	// Nodes that start together see each other join, which replaces nobody.

@@ -27,7 +27,7 @@ type ClusterReport struct {
 	TopFinding Finding   `json:"sentence"`
 	Also       []Finding `json:"also"`     // what else is worth a look
 	Timeline   []Moment  `json:"timeline"` // of the incident, earliest first
-	First      string    `json:"first"`    // what came first: "node", "database", "same_time" or ""
+	First      string    `json:"first"`    // what came first: "node", "database", "traffic", "same_time" or ""
 	Order      Words     `json:"order"`    // the same in words
 	Curves     []Curve   `json:"curves"`   // those that left their band, earliest first, the standard ones, the hit ratio
 	Database   Words     `json:"database"` // which figure stands for the database's load

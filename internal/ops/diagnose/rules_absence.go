@@ -64,7 +64,11 @@ func silent(s *draft, m *member) *Finding {
 
 // missing reports whether a member died, and no new node has taken its place.
 func (s *draft) missing(m *member) bool {
-	if m.Health != Out {
+	if m.Health != Out || s.forgotten(m) {
+		return false
+	}
+	// A discovery that checks health drops every crashed node, and the crash must still alert somebody.
+	if s.dismissed(m) && s.AtMS-m.exit.AtMS > recentFor {
 		return false
 	}
 	// A replacement has a new ID and often a new address, so deaths are counted against later joins.
@@ -73,7 +77,7 @@ func (s *draft) missing(m *member) bool {
 		switch {
 		case o.Addr == m.Addr && (o.present || o.exit.AtMS > m.exit.AtMS):
 			return false
-		case o.Health == Out && o.exit.AtMS <= m.exit.AtMS && o.exit.AtMS > m.exit.AtMS-outFor:
+		case o.Health == Out && o.exit.AtMS <= m.exit.AtMS && o.exit.AtMS > m.exit.AtMS-outFor && (o == m || !s.dismissed(o)):
 			vacant++
 		case o.present && o.entered >= m.exit.AtMS:
 			vacant--
@@ -96,7 +100,11 @@ func out(s *draft, m *member) *Finding {
 	if s.Total.Hits+s.Total.Misses > 0 {
 		f.detail(say("The hit ratio is {0}.", "命中率 {0}。", percent(s.Total.HitRatio)))
 	}
-	return s.withDatabase(f).step(s.aftermath(m.exit), "")
+	s.withDatabase(f).step(s.aftermath(m.exit), "")
+	if s.AtMS-m.exit.AtMS > recentFor {
+		f.step(s.ifGoneForGood(m))
+	}
+	return f
 }
 
 // shutdownOf finds the order that ended a member's process at a time, but not an earlier process.
@@ -171,7 +179,7 @@ func lost(s *draft, m *member) *Finding {
 	if !s.missing(m) || s.AtMS-m.exit.AtMS <= outFor {
 		return nil
 	}
-	return finding(Info, m.exit.AtMS, say("is still out", "仍未恢复"))
+	return finding(Info, m.exit.AtMS, say("is still out", "仍未恢复")).step(s.ifGoneForGood(m))
 }
 
 // ShortOfMemory reports whether the machine or container of a row had almost no memory left.

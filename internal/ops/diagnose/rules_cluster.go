@@ -24,7 +24,7 @@ func misses(s *draft) *Finding {
 	missed0, missed1 := around(history.Misses, w.since)
 	expired0, expired1 := around(history.Expired, w.since-2*second)
 	switch {
-	case commands.near(w.since, causeSlack) && hit1 > 1.2*hit0 && hit1*missed0 > 0.7*missed1*hit0:
+	case commands.near(w.since, causeSlack) && keptPace(hit0, hit1, missed0, missed1):
 		f.because("traffic", say("Clients read more; the hit ratio is about as usual.", "客户端读请求增加，命中率基本不变。")).detail(s.reading(commands))
 	case missed1 > missed0 && hit1 < 1.2*hit0 && expired1-expired0 > 0.7*(missed1-missed0):
 		f.because("expiry", say("Many keys expired together.", "大量键同时过期。")).

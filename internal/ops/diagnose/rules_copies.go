@@ -58,12 +58,12 @@ func uncopied(s *draft, m *member) *Finding {
 		}
 	}
 
-	f := finding(Info, 0, say("lacks copies: a crash would reach the database", "缺少副本：一旦故障，请求将落到数据库"))
+	f := finding(Info, 0, say("lacks replicas: a crash would reach the database", "缺少副本：一旦故障，请求将落到数据库"))
 	if c.OfKeys() >= 0 {
-		f.detail(say("{0} of the keys of {1} have a copy.", "{1} 上 {0} 的键有副本。", percent(c.OfKeys()), m.Addr))
+		f.detail(say("{0} of the keys of {1} have a replica.", "{1} 上 {0} 的键有副本。", percent(c.OfKeys()), m.Addr))
 	}
 	if c.OfReads() >= 0 {
-		f.detail(say("Copies could answer {0} of its hits.", "副本可承接其 {0} 的命中。", percent(c.OfReads())))
+		f.detail(say("Replicas could answer {0} of its hits.", "副本可承接其 {0} 的命中。", percent(c.OfReads())))
 	}
 
 	switch {
@@ -73,9 +73,9 @@ func uncopied(s *draft, m *member) *Finding {
 	case !slices.ContainsFunc(s.live, (*member).full):
 		return f.step(say("See which member is behind.", "查看哪个节点的副本落后。"), m.redisCLI("INFO replication"))
 	case s.mayAdviseKeep():
-		f.step(say("Set after-crash: keep on every node. Without it, a full node keeps no copies.", "在所有节点上设置 after-crash: keep，否则内存已满的节点不保留副本。"), "")
+		f.step(say("Set after-crash: keep on every node. Without it, a full node keeps no replicas.", "在所有节点上设置 after-crash: keep，否则内存已满的节点不保留副本。"), "")
 	case !s.copiesFade():
-		f.step(say("Raise replica-memory, which limits the copies of a full node.", "调高 replica-memory，它限制了内存已满的节点可保留的副本。"), "")
+		f.step(say("Raise replica-memory, which limits the replicas of a full node.", "调高 replica-memory，它限制了内存已满的节点可保留的副本。"), "")
 	}
 
 	return f.step(say("See what one more node would change.", "评估增加一个节点的效果。"), s.ringcache("cluster plan add"))
@@ -87,7 +87,7 @@ func afterCrashDiffers(s *draft, m *member) *Finding {
 		return nil
 	}
 
-	f := finding(Info, 0, say("lacks after-crash: keep, so its copies would fade", "未设置 after-crash: keep，其副本会在故障后淡出"))
+	f := finding(Info, 0, say("lacks after-crash: keep, so its replicas would fade", "未设置 after-crash: keep，其副本会在故障后淡出"))
 	if m.status.AfterCrash == "" {
 		return f.step(say("Upgrade {0}: its release does not have the setting.", "请升级 {0}：其版本不支持该设置。", m.Addr), "")
 	}

@@ -187,11 +187,31 @@ func (s *draft) order(node Moment) {
 	switch {
 	case s.before(node, load), nextSecond, s.TopFinding.Cause == "flush" && s.database.series == history.Misses && s.database.near(node.AtMS, second):
 		s.First, s.Order = "node", say("The node's trouble came first; the database's load followed.", "先是节点出现问题，随后数据库负载上升。")
+	case s.before(load, node) && s.followsTraffic(s.database, node.AtMS):
+		s.First = "traffic"
+		s.Order = say("The traffic grew {0} before the node's trouble. The database's load only kept pace with it.",
+			"流量先增长，{0}后节点才出现问题；数据库负载只是随流量同比上升。", duration(node.AtMS-load.AtMS))
 	case s.before(load, node):
 		s.First, s.Order = "database", say("The database's load rose first, {0} before the node's trouble.", "数据库负载先上升，{0}后节点才出现问题。", duration(node.AtMS-load.AtMS))
 	default:
 		s.First, s.Order = "same_time", say("The node's trouble and the database's load began at the same time, as far as can be told.", "在可分辨的精度内，节点问题与数据库负载上升同时发生。")
 	}
+}
+
+// followsTraffic reports whether a series has risen, up to a time, only because clients read more.
+func (s *draft) followsTraffic(w watched, until int64) bool {
+	around := func(series history.Series) (before, after float64) {
+		return s.a.mean(series, w.since-leadTime, w.since), s.a.mean(series, w.since, until)
+	}
+	hitsBefore, hits := around(history.Hits)
+	loadBefore, load := around(w.series)
+
+	return keptPace(hitsBefore, hits, loadBefore, load)
+}
+
+// keptPace reports whether the hits have grown, and a load not much faster.
+func keptPace(hitsBefore, hits, loadBefore, load float64) bool {
+	return hits > 1.2*hitsBefore && hits*loadBefore > 0.7*load*hitsBefore
 }
 
 // accompanies reports whether an episode was under way at a time, or began soon after.

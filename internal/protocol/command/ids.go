@@ -415,6 +415,7 @@ const (
 	RingConsole
 	RingDrain
 	RingTrust
+	RingForget
 	RingEvents
 	RingGauge
 	RingGroup

@@ -18,24 +18,30 @@ const (
 )
 
 // Absent is a member that went within the last hour and may come back: it is not a member again, was
-// not removed by DRAIN, and no new node has taken its place.
+// not removed by DRAIN or FORGET, and no new node has taken its place.
 type Absent struct {
 	ID      string `json:"id"`
 	Addr    string `json:"addr"`
 	AgoMS   int64  `json:"ago_ms"`
 	Running bool   `json:"running"` // a node of this cluster answers at its address, and has not joined
+	// Unlisted says that discovery has dropped it, as in a scale-in. Nobody is warned of it then.
+	Unlisted bool `json:"unlisted"`
 }
 
 // AbsentOf finds the absent members in the events of one node, in the order in which they went. now is in ms.
 func AbsentOf(events []Event, now int64) (absent []Absent) {
 	var gone []*Event
-	removed := func(e *Event) bool { return e.Cause == event.CauseOrder }
+	word := map[string]event.Code{} // the latest about each absence, by ID
+	removed := func(e *Event) bool { return e.Cause == event.CauseOrder || word[e.Node] == event.Forgotten }
 	for i := range events {
 		e := &events[i]
 		switch {
 		case now-e.AtMS > recallFor.Milliseconds():
 		case e.Code == event.Left || e.Code == event.Dead:
 			gone = append(gone, e)
+			delete(word, e.Node)
+		case word[e.Node] != event.Forgotten && slices.Contains([]event.Code{event.Forgotten, event.Unlisted, event.Listed}, e.Code):
+			word[e.Node] = e.Code
 		case e.Code == event.Joined:
 			place := slices.IndexFunc(gone, func(g *Event) bool { return g.Node == e.Node || g.Addr == e.Addr })
 			// Without a data directory, a restart at another address looks like a new node.
@@ -50,7 +56,7 @@ func AbsentOf(events []Event, now int64) (absent []Absent) {
 		}
 	}
 	for _, e := range slices.DeleteFunc(gone, removed) {
-		absent = append(absent, Absent{ID: e.Node, Addr: e.Addr, AgoMS: now - e.AtMS})
+		absent = append(absent, Absent{ID: e.Node, Addr: e.Addr, AgoMS: now - e.AtMS, Unlisted: word[e.Node] == event.Unlisted})
 	}
 	return absent
 }

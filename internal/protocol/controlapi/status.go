@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -71,6 +72,7 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 	s.Classes = ClassesOf(nodes).Classes
 	s.Notes = append(s.Notes, OvercommitNotes(nodes)...)
 	s.noteGoneSeeds(nodes)
+	s.noteOwnerOnlyProxies(nodes)
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
 	}
@@ -180,7 +182,7 @@ func (s *Status) Recall(nodes []Node, events []Event, now int64) {
 			return
 		case e.Kind == EventLoss:
 			s.Notes = append(s.Notes, fmt.Sprintf("%v ago, %s %s", age, cmp.Or(e.Addr, "a member"), e.Text))
-		case e.Kind == "member":
+		case e.Kind == "member", e.Code == event.Forgotten:
 			if e.Text == TextDead && !accounted[e.Node] && !accounted[e.Addr] {
 				s.Lost = append(s.Lost, e.Addr)
 				s.Notes = append(s.Notes, fmt.Sprintf("%s was lost %v ago: it was taken for dead and has not come back", e.Addr, age))

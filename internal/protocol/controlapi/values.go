@@ -181,6 +181,9 @@ type Figures struct {
 	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
 	SeedsGone     []string `json:"seeds_gone"`     // of its configuration, at which no member answers; likewise
 
+	// OwnerOnlyProxies names some proxies that are connected here and read no replicas. It is for a status only.
+	OwnerOnlyProxies []string `json:"owner_only_proxies"`
+
 	// Releases before feature.KeptCopies tell none of these.
 	Version    string `json:"version"`     // of ring-cache
 	Replicas   int    `json:"replicas"`    // as configured

@@ -75,6 +75,11 @@ const (
 
 	OutageDeclared Code = "outage.declared"
 	OutageEnded    Code = "outage.ended"
+
+	// These are about a member that has gone.
+	Forgotten Code = "absence.forgotten"
+	Unlisted  Code = "absence.unlisted"
+	Listed    Code = "absence.listed"
 )
 
 // The reasons of Unsupported, which has the command, the reason and the client as its arguments.
@@ -179,6 +184,10 @@ var catalog = map[Code]struct {
 
 	OutageDeclared: {0, "an outage of the database was declared for {0}", "已声明数据库故障，时长 {0}"},
 	OutageEnded:    {0, "a declared outage of the database was ended", "已结束声明的数据库故障"},
+
+	Forgotten: {shared, "is gone for good", "已被永久移除"},
+	Unlisted:  {shared, "is no longer expected: discovery lists neither it nor a successor", "不再被等待：服务发现中既没有它，也没有它的接替者"},
+	Listed:    {shared, "is expected again: discovery lists it or a successor", "重新被等待：服务发现中出现了它或它的接替者"},
 }
 
 var terms = map[string]string{

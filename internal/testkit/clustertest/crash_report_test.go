@@ -102,7 +102,7 @@ func TestCopiesThatTookOverAreCounted(t *testing.T) {
 				}
 
 				s.wantLoss(900)
-				s.wantFinding(fmt.Sprintf("needs nothing: copies took the place of its %d keys", had))
+				s.wantFinding(fmt.Sprintf("needs nothing: replicas took the place of its %d keys", had))
 			})
 		})
 	}
@@ -128,7 +128,7 @@ func TestFullClusterLostItsKeysAndNeededNothing(t *testing.T) {
 				if len(st.Losses) != 1 || st.Losses[0].Keys < before/7 || st.Losses[0].Keys > before-st.Keys {
 					s.t.Errorf("%d of %d keys are left: %+v", st.Keys, before, st.Losses)
 				}
-				s.wantFinding("had no copy left and are lost")
+				s.wantFinding("had no replica left and are lost")
 			})
 		})
 	}

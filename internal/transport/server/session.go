@@ -111,6 +111,7 @@ type profile struct {
 	readsFresh                bool
 	signsOff                  bool
 	noEvict                   bool
+	ownerOnlyProxy            string // see OwnerOnlyProxies
 }
 
 var emptyProfile = profile{proto: 2}
