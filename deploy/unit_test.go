@@ -1,6 +1,8 @@
 package deploy
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -165,4 +167,31 @@ func declared(pkg string, decl ast.Decl) (names []string) {
 		}
 	}
 	return names
+}
+
+// dpkg stops an upgrade to ask about each edited file that the package has changed too, and an upgrade
+// adopts the changes of the others.
+func TestInstalledSettingsStayAsReleased(t *testing.T) {
+	for file, want := range map[string]string{
+		"ringcache.yaml": "1e5b4f043aa09e1a",
+		"ringcache.env":  "118d2a220093bc63",
+		"proxy.yaml":     "2f6b44978b286d86",
+		"proxy.env":      "79ea19d9f0ad6586",
+	} {
+		if got := fmt.Sprintf("%.8x", sha256.Sum256([]byte(read(t, "linux/"+file)))); got != want {
+			t.Errorf("linux/%s has changed; put new advice into production/", file)
+		}
+	}
+}
+
+// make try-packages shows what these lines do. This keeps a merge from dropping one.
+func TestUnitsHidFailedStartsAndLeftCrashesDown(t *testing.T) {
+	for _, unit := range []string{"linux/ringcache.service", "linux/ringcache-proxy.service"} {
+		lines := strings.Split(read(t, unit), "\n")
+		for _, want := range []string{"Type=notify", "Restart=on-failure", "RestartPreventExitStatus=2", "Environment=GOTRACEBACK=crash", "LimitCORE=0"} {
+			if !slices.Contains(lines, want) {
+				t.Errorf("%s lacks %s", unit, want)
+			}
+		}
+	}
 }

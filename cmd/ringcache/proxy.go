@@ -114,6 +114,7 @@ func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 		ops.AttachProxy(p)
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
 	}
+	notifyReady(c.Options.Logger)
 	sayMemcached(out, p)
 	fmt.Fprintf(out, "ringcache: proxy serving %s, upstream %s\n", p.Addr(), strings.Join(c.Proxy.Upstream.Addrs, ","))
 	<-ctx.Done()

@@ -158,8 +158,11 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	defer writePID(c)()
 	ctx = server.WithListeners(ctx, listeners)
 	ctx = node.WithStandIn(ctx, c.StandIn())
+	report := reportStart(o.Logger)
+	ctx = node.WithSeedWatch(ctx, report.noteSeeds)
 	var parts node.Parts
 	node, err := open(node.WithParts(node.WithProgram(ctx, self), &parts), o)
+	report.end()
 	if err != nil || node == nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 func queueOutput(cmd *cobra.Command, _ []string) {
 	root := cmd.Root()
 	root.SetOut(logqueue.New(root.OutOrStdout()))
-	root.SetErr(logqueue.New(root.ErrOrStderr()))
+	root.SetErr(logqueue.New(withPriorities(root.ErrOrStderr())))
 }
 
 // flushOutput comes before the end of the process.

@@ -68,22 +68,3 @@ func startAdmin(c *config.Config, self *inplace.Process) (*adminhttp.Server, err
 
 	return adminhttp.Start(o)
 }
-
-// notifyReady tells systemd that the node serves, if its unit has Type=notify. The variable stays
-// set for the next binary.
-func notifyReady(log *slog.Logger) {
-	socket := os.Getenv("NOTIFY_SOCKET")
-	if socket == "" {
-		return
-	}
-
-	conn, err := net.Dial("unixgram", socket)
-	if err == nil {
-		defer conn.Close()
-		_ = conn.SetWriteDeadline(time.Now().Add(time.Second)) // if this fails, so does the write
-		_, err = conn.Write([]byte("READY=1"))
-	}
-	if err != nil {
-		log.Warn("systemd was not told that the node is ready", "error", err)
-	}
-}

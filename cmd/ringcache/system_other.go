@@ -14,3 +14,5 @@ func createWith(fs.FileMode) (restore func()) { return func() {} }
 func ownSession() *syscall.SysProcAttr { return nil }
 
 func lockedByOther(*os.File) bool { return false }
+
+func deviceAndInode(*os.File) string { return "" }

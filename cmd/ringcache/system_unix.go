@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
@@ -20,4 +21,15 @@ func ownSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: tru
 // lockedByOther tries to lock a file until it is closed. A file system without locks has no other holder.
 func lockedByOther(f *os.File) bool {
 	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == syscall.EWOULDBLOCK
+}
+
+// deviceAndInode names an open file as JOURNAL_STREAM does; "" if that fails.
+func deviceAndInode(f *os.File) string {
+	info, err := f.Stat()
+	if err != nil {
+		return ""
+	}
+
+	st := info.Sys().(*syscall.Stat_t)
+	return fmt.Sprintf("%d:%d", st.Dev, st.Ino)
 }

@@ -22,8 +22,25 @@ func (n *Node) knownMembers() []membership.Peer {
 	return nil
 }
 
+// SeedWatch hears why a starting node has reached no seed, after each attempt. rejected says that one has
+// answered with an error, which waiting seldom mends.
+type SeedWatch func(why error, rejected bool)
+
+type seedWatchKey struct{}
+
+// WithSeedWatch returns a context that makes ringcache.OpenContext call watch.
+func WithSeedWatch(ctx context.Context, watch SeedWatch) context.Context {
+	return context.WithValue(ctx, seedWatchKey{}, watch)
+}
+
 // askSeeds is one round over the seeds. After it the node knows which secret the cluster uses.
 func (n *Node) askSeeds(ctx context.Context) (int, error) {
 	defer n.secrets.Decided()
-	return n.membership().Join(ctx)
+
+	reached, err := n.membership().Join(ctx)
+	if watch, ok := ctx.Value(seedWatchKey{}).(SeedWatch); ok && err != nil {
+		watch(err, membership.Rejected(err))
+	}
+
+	return reached, err
 }

@@ -164,6 +164,13 @@ func (e *seedsError) Unwrap() []error {
 // answered reports whether a seed answered with an error: something runs there.
 func (e *seedsError) answered() bool { return e.outcomes&(seedFailed|seedRefused) != 0 }
 
+// Rejected reports whether an error of Join says that a seed has answered with an error.
+func Rejected(err error) bool {
+	failed, ok := errors.AsType[*seedsError](err)
+
+	return ok && failed.answered()
+}
+
 // add notes a seed that was not joined; refusals come first.
 func (e *seedsError) add(seed string, err error) {
 	kind, why := diagnose(seed, err)
