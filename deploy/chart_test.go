@@ -3,6 +3,7 @@ package deploy
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -48,7 +49,7 @@ func TestChartValues(t *testing.T) {
 }
 
 func TestChartInKubernetes(t *testing.T) {
-	needs(t, "helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "umoci", "ip", "redis-cli", "openssl")
+	needs(t, "helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "umoci", "ip", "redis-cli", "openssl", "docker-compose")
 	dir := t.TempDir()
 	sh(t, `tar -C %s -xf ../dist/*_%s.image.tar; umoci raw unpack --image %[1]s:$(umoci ls --layout %[1]s) %[1]s/root`, dir, runtime.GOARCH)
 	k := startKubelet(t, startKubernetes(t), dir+"/root")
@@ -77,11 +78,33 @@ func TestChartInKubernetes(t *testing.T) {
 			s.expect("scaling", pods)
 		}
 		sh(t, "helm uninstall a")
-		eventually(t, "the pods are gone", func() bool {
-			var list struct{ Items []pod }
-			return k.call("GET", core+"pods", "", &list) == nil && len(list.Items) == 0
-		})
+		k.awaitNoPods(t)
 	})
+
+	t.Run("one address", func(t *testing.T) {
+		_, command, _ := strings.Cut(commands(t, "../docs/start/containers.md", "helm install"), "\nhelm ")
+		command = regexp.MustCompile(`ringcache-[\d.]+\.tgz`).ReplaceAllString(command, "ringcache-*.tgz")
+		sh(t, "cd ..; image=ringcache; helm %s --set rolloutPauseSeconds=2", command)
+		s := statefulSet{k: k, t: t, name: "ringcache", password: k.secret("ringcache")["password"]}
+		s.fill(3)
+
+		end := application(t, nil, k.forward(t, "ringcache", "6379"), string(s.password))
+		sh(t, "kubectl rollout restart statefulset ringcache")
+		s.rolledOut(3)
+		end()
+		s.expect("a rollout", 3)
+
+		sh(t, helm, "ringcache", "replicaCount=5")
+		s.expect("a scale-out", 5)
+		sh(t, helm, "ringcache", "replicaCount=3")
+		s.expect("a scale-in", 3)
+		s.expectNoWarningOfAbsence(2)
+
+		sh(t, "helm uninstall ringcache")
+		k.awaitNoPods(t)
+	})
+
+	t.Run("compose", func(t *testing.T) { rollOutCompose(t, k.image) })
 
 	sh(t, "kubectl create secret generic ringcache --from-literal=secret=sixteen-bytes-or-more --from-literal=password=given")
 	t.Run("tls and replicas", func(t *testing.T) {
@@ -101,6 +124,13 @@ func TestChartInKubernetes(t *testing.T) {
 		s.fill(3)
 		sh(t, "kubectl rollout restart statefulset ringcache")
 		s.expect("a rolling restart", 3)
+	})
+}
+
+func (k *kubelet) awaitNoPods(t *testing.T) {
+	eventually(t, "the pods are gone", func() bool {
+		var list struct{ Items []pod }
+		return k.call("GET", core+"pods", "", &list) == nil && len(list.Items) == 0
 	})
 }
 
@@ -140,6 +170,28 @@ func (s statefulSet) fill(pods int) {
 		sh(s.t, "seq -f 'set %%g v' %d | %s redis-cli -p 7001 -a %s %s --pipe || true", chartKeys, s.k.in(fmt.Sprint(s.name, "-", i)), s.password, tls)
 	}
 	s.expect("installing", pods)
+}
+
+// expectNoWarningOfAbsence waits until some pods have been gone for longer than the minute after which one is warned of.
+func (s statefulSet) expectNoWarningOfAbsence(gone int) {
+	var status struct {
+		Absent []struct {
+			AgoMS    int `json:"ago_ms"`
+			Unlisted bool
+		}
+		Finding struct{ Rule, Title string }
+	}
+	eventually(s.t, "the pods have been gone for over a minute", func() bool {
+		check(s.t, json.Unmarshal([]byte(s.cluster("status")), &status))
+		return len(status.Absent) >= gone && status.Absent[len(status.Absent)-1].AgoMS > 70_000
+	})
+
+	s.t.Logf("absent: %+v; finding: %+v", status.Absent, status.Finding)
+	for _, a := range status.Absent {
+		if !a.Unlisted || status.Finding.Rule == "stopped" {
+			s.t.Error("a scale-in is warned of")
+		}
+	}
 }
 
 // expect does not wait for the cluster: when the pods are ready, all keys must be in place.

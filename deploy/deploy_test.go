@@ -1,5 +1,5 @@
-// Package deploy tests the chart, the alerts and the dashboard. Tests that need Kubernetes or
-// Prometheus run only with -try: see make try-chart and make try-alerts.
+// Package deploy tests the chart, the alerts and the dashboard. Tests that need systemd, Kubernetes or
+// Prometheus run only with -try: see make try-packages, make try-chart and make try-alerts.
 package deploy
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-var try = flag.Bool("try", false, "run the tests that need Kubernetes or Prometheus")
+var try = flag.Bool("try", false, "run the tests that need systemd, Kubernetes or Prometheus")
 
 func needs(t *testing.T, programs ...string) {
 	t.Helper()

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,7 +54,8 @@ type kubelet struct {
 	image     string // the unpacked root
 	dir       string
 	processes proc.Group
-	running   sync.Map // *proc.Process by the pod's name
+	running   sync.Map               // *proc.Process by the pod's name
+	published atomic.Pointer[string] // the latest result of hosts
 }
 
 func startKubelet(t *testing.T, api *apiServer, image string) *kubelet {
@@ -63,6 +66,7 @@ func startKubelet(t *testing.T, api *apiServer, image string) *kubelet {
 		var list struct{ Items []pod }
 		k.report(k.call("GET", core+"pods", "", &list))
 		hosts := k.hosts()
+		k.published.Store(&hosts)
 		for _, p := range list.Items {
 			if id := p.Metadata.UID; roots[id] == "" {
 				roots[id] = k.dir + "/" + id
@@ -116,11 +120,9 @@ func (k *kubelet) run(ctx context.Context, p pod, root, ip string) error {
 		return err
 	}
 	k.mount(p, root)
-	script := fmt.Sprintf(`ip link add eth0 type veth peer name pod$$ netns $PPID; nsenter -n -t $PPID ip link set pod$$ master pods up
-		ip addr add %s/24 dev eth0; ip link set eth0 up; ip link set lo up; mount -o bind,ro %s %[2]s; exec env -i "$@"`, ip, root)
-	args := append([]string{"--net", "--mount", "sh", "-ec", script, "sh"}, k.environment(p, ip)...)
-	args = append(args, "unshare", "--root", root, "--setuid", "65532", "--setgid", "65532", "/ringcache")
-	process, err := k.processes.Start(ctx, proc.Spec{Binary: "unshare", Args: append(args, p.Spec.Containers[0].Args...), Addr: fmt.Sprint(ip, ":", probe.Port)})
+	spec := container(root, "ro", ip, k.environment(p, ip), p.Spec.Containers[0].Args)
+	spec.Addr = fmt.Sprint(ip, ":", probe.Port)
+	process, err := k.processes.Start(ctx, spec)
 	if err != nil {
 		return err
 	}
@@ -147,6 +149,15 @@ func (k *kubelet) run(ctx context.Context, p pod, root, ip string) error {
 	}
 	return errors.Join(process.Term(ctx, time.Duration(p.Spec.TerminationGracePeriodSeconds)*time.Second),
 		k.call("DELETE", path+"?gracePeriodSeconds=0", "", nil))
+}
+
+// container runs the image's program in a root, which mode makes "ro" or "rw", at an address on the bridge "pods".
+func container(root, mode, ip string, env, args []string) proc.Spec {
+	script := fmt.Sprintf(`ip link add eth0 type veth peer name pod$$ netns $PPID; nsenter -n -t $PPID ip link set pod$$ master pods up
+		ip addr add %s/24 dev eth0; ip link set eth0 up; ip link set lo up; mount -o bind,%s %s %[3]s; exec env -i "$@"`, ip, mode, root)
+	enter := []string{"unshare", "--root", root, "--setuid", "65532", "--setgid", "65532", "/ringcache"}
+
+	return proc.Spec{Binary: "unshare", Args: slices.Concat([]string{"--net", "--mount", "sh", "-ec", script, "sh"}, env, enter, args)}
 }
 
 func (k *kubelet) secret(name string) map[string][]byte {

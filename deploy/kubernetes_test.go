@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -26,10 +25,7 @@ type apiServer struct {
 
 // startKubernetes runs etcd, kube-apiserver and the controllers, and points helm and kubectl at them.
 func startKubernetes(t *testing.T) *apiServer {
-	if addrs, err := net.InterfaceAddrs(); err != nil || len(addrs) > 0 {
-		t.Fatal("this test must run in an empty network namespace: use make try-chart")
-	}
-	sh(t, "ip link set lo up; ip link add pods address 02:00:00:00:00:01 type bridge; ip addr add 192.0.2.1/24 dev pods; ip link set pods up")
+	privateNetwork(t, "pods", "192.0.2.1/24")
 	dir, roots := certificate(t), x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(read(t, dir+"/ca.crt")))
 	api := &apiServer{http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}, rand.Text()}

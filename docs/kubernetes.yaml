@@ -10,7 +10,7 @@ spec:
   ports:
     - {name: redis, port: 7001}
 ---
-# For clients without cluster support, once RINGCACHE_PROXY_ADDR is set below.
+# One address for any Redis client. For memcached's, set RINGCACHE_MEMCACHED_ADDR below.
 apiVersion: v1
 kind: Service
 metadata:
@@ -62,7 +62,7 @@ spec:
       containers:
         - name: ringcache
           image: RINGCACHE_IMAGE
-          args: [serve, --profile=production]
+          args: [serve, --profile=production, --max-value=4mb, --on-message-gap=close] # as in deploy/production
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -81,7 +81,7 @@ spec:
             - {name: RINGCACHE_CLUSTER_NAME, value: "ringcache.$(NAMESPACE)"}
             - {name: RINGCACHE_ADDR, value: "0.0.0.0:7001"}
             - {name: RINGCACHE_ADMIN, value: "0.0.0.0:8500"}
-            # - {name: RINGCACHE_PROXY_ADDR, value: "0.0.0.0:6379"}
+            - {name: RINGCACHE_PROXY_ADDR, value: "0.0.0.0:6379"}
             # - {name: RINGCACHE_MEMCACHED_ADDR, value: "0.0.0.0:11211"}
             - {name: RINGCACHE_ADVERTISE, value: "$(POD_IP)"}
             - name: RINGCACHE_DISCOVERY

@@ -95,8 +95,9 @@ console-picture: build ## the README's pictures: dev --demo on ports 7001-7004, 
 try-modules: ## go get and build each public module of the last commit, from a local clone
 	scripts/try-modules.sh
 
-try-packages: ## after make dist, as root: install the packages into empty roots and start the image
+try-packages: ## after make dist, as root: the packages in empty roots and under a real systemd, and the image
 	deploy/try-packages.sh
+	deploy/try-systemd.sh $(ARGS)
 
 try-chart: ## after make dist, as root: the chart and the manifest against a kube-apiserver of their own
 	go test -C deploy -count=1 -timeout 30m -v -exec 'unshare --net' -run '^TestChart' . -try $(ARGS)

@@ -3,11 +3,8 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/goccy/go-yaml"
 
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 )
@@ -42,38 +39,6 @@ func TestRedisCommandLines(t *testing.T) {
 		in := inputOf(t, []string{"RINGCACHE_CONFIG=image.yaml"}, strings.Split(line, ",")...)
 		if got := fmt.Sprintf("%q %q %v", in.File, in.RedisFlags, in.Flags); got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)
-		}
-	}
-}
-
-func TestComposeServicesAreConfiguredValidly(t *testing.T) {
-	for file, count := range map[string]int{"single.yaml": 1, "cluster.yaml": 3} {
-		var compose struct {
-			Services map[string]struct {
-				Command     string
-				Environment map[string]string
-				Secrets     []string
-			}
-		}
-		text, err := os.ReadFile("../../deploy/compose/" + file)
-		if err != nil || yaml.Unmarshal(text, &compose) != nil || len(compose.Services) != count {
-			t.Fatalf("%s: %+v, %v", file, compose, err)
-		}
-
-		for name, service := range compose.Services {
-			dir := t.TempDir()
-			for _, secret := range service.Secrets {
-				writeFile(t, filepath.Join(dir, secret), "a rather long "+secret)
-			}
-			var environ []string
-			for variable, value := range service.Environment {
-				environ = append(environ, variable+"="+strings.Replace(value, "/run/secrets", dir, 1))
-			}
-
-			c, err := config.Load(inputOf(t, environ, strings.Fields("/ringcache "+service.Command)...))
-			if err != nil || c.Options.Password == "" || c.Options.Single != (count == 1) {
-				t.Errorf("%s of %s: %v", name, file, err)
-			}
 		}
 	}
 }

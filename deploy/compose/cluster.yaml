@@ -1,19 +1,29 @@
-# Three nodes with one replica. Other services connect to cache:7001 with a cluster client, or to the
-# proxy at cache:6379 with any client. The host reaches the first node's proxy at 127.0.0.1:6379.
+# Three nodes with the production settings. Other services connect any Redis client to cache:6379, or a
+# cluster client to cache:7001. The host connects to 127.0.0.1:6379.
 #
 #   export CACHE_PASSWORD=$(openssl rand -hex 32) CACHE_CLUSTER_SECRET=$(openssl rand -hex 32)
-#   docker compose -f deploy/compose/cluster.yaml up --wait
+#   export COMPOSE_FILE=deploy/compose/cluster.yaml
+#   docker compose up --wait
+#
+# A later `up` would replace all nodes at once. Roll a change out like this:
+#
+#   for node in cache-1 cache-2 cache-3; do
+#     docker compose up --build --force-recreate --no-deps --wait $node &&
+#       docker compose exec $node ringcache cluster wait --replicated --nodes 3 --timeout 1h || break
+#   done
 name: ringcache-cluster
 
 x-node: &node
   build: ../..
+  configs: [{source: node, target: /ringcache.yaml}]
   environment:
+    RINGCACHE_CONFIG: /ringcache.yaml
+    # These replace what the file says of machines, and the log mentions each.
     RINGCACHE_ADDR: ":7001"
     RINGCACHE_PROXY_ADDR: ":6379"
     RINGCACHE_SEEDS: cache-1:7001,cache-2:7001,cache-3:7001
     RINGCACHE_MAX_MEMORY: 256mb
     # RINGCACHE_COMPRESS: "product:*;page:*" # see docs/operate/compression.md
-    RINGCACHE_PROFILE: production
     RINGCACHE_DATA_DIR: /data
     RINGCACHE_DRAIN_TIMEOUT: 5m
     RINGCACHE_PASSWORD_FILE: /run/secrets/password
@@ -29,7 +39,6 @@ services:
   cache-1:
     <<: *node
     command: serve --advertise cache-1
-    ports: ["127.0.0.1:6379:6379"]
     volumes: ["data-1:/data"]
   cache-2:
     <<: *node
@@ -39,6 +48,25 @@ services:
     <<: *node
     command: serve --advertise cache-3
     volumes: ["data-3:/data"]
+
+  # A published port leads to one container. On a node, it would close whenever that restarts.
+  proxy:
+    build: ../..
+    command: proxy --config /proxy.yaml --addr :6379 --upstream cache-1:7001,cache-2:7001,cache-3:7001
+    configs: [{source: proxy, target: /proxy.yaml}]
+    environment:
+      RINGCACHE_PASSWORD_FILE: /run/secrets/password
+      RINGCACHE_UPSTREAM_PASSWORD_FILE: /run/secrets/password
+    secrets: [password]
+    ports: ["127.0.0.1:6379:6379"]
+    depends_on: [cache-1, cache-2, cache-3]
+    restart: unless-stopped
+
+configs:
+  node:
+    file: ../production/ringcache.yaml
+  proxy:
+    file: ../production/proxy.yaml
 
 secrets:
   password:

@@ -1,5 +1,5 @@
-# Set this to production for a new cluster: replicas, and sessions that are not evicted. Keys in config win
-# over it. See docs/operate/production.md.
+# production gives replicas, and sessions that are not evicted. Keys in config win over it. Install a new
+# cluster with deploy/production/helm-values.yaml, which sets it: see docs/operate/production.md.
 profile: ""
 
 # The number of nodes.

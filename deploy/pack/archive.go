@@ -86,6 +86,7 @@ func (r *release) archive(name string, b binary) []byte {
 		text("completions/_ringcache", r.completions["zsh"]),
 		text("completions/ringcache.fish", r.completions["fish"]))
 	files = append(files, tree("docs", "docs/")...) // --help names its pages
+	files = append(files, tree("deploy/production", "production/")...)
 	if b.os == "linux" {
 		for _, name := range []string{"ringcache.service", "ringcache.yaml", "ringcache.env", "ringcache-proxy.service", "proxy.yaml", "proxy.env", "sysusers.conf"} {
 			files = append(files, text("systemd/"+name, read("deploy/linux/"+name)))

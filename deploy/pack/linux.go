@@ -25,7 +25,8 @@ func (r *release) installed(b binary, zshDir string) []file {
 		text("usr/share/fish/vendor_completions.d/ringcache.fish", r.completions["fish"]),
 		text("usr/share/zsh/"+zshDir+"/_ringcache", r.completions["zsh"]),
 		text("usr/share/doc/ringcache/copyright", fmt.Appendf(read("LICENSE"), "\n%s", b.notices)),
-	}, tree("deploy/helm/monitoring", "usr/share/ringcache/"), tree("docs", "usr/share/doc/ringcache/docs/"))
+	}, tree("deploy/helm/monitoring", "usr/share/ringcache/"), tree("deploy/production", "usr/share/ringcache/production/"),
+		tree("docs", "usr/share/doc/ringcache/docs/"))
 }
 
 // isConfig tells whether an upgrade must keep the user's changes to the file.

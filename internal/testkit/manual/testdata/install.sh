@@ -1,6 +1,9 @@
 # long-packages.sh has the blocks that need packages.
 page docs/start/install.md
-not_run 'sudo apt install' 'it needs a running systemd; make try-packages installs the package and runs the command of its unit'
+not_run 'sudo apt install' 'it needs a running systemd; make try-packages runs it'
+not_run 'production/ringcache.yaml' 'likewise'
+not_run 'production/proxy.yaml' 'likewise'
+not_run 'export RINGCLI_CONFIG' 'likewise'
 
 # There is no container engine. This runs the program with the image's file and the block's arguments.
 docker() {

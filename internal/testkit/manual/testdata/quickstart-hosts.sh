@@ -2,7 +2,8 @@ page docs/start/quickstart.md
 secrets
 for i in 1 2 3; do
     mkdir $i && cd $i && ln -s ../bin bin
-    save 'max-memory: 60%' ring.yaml 'addr: 10.0.0.1' "addr: 10.0.0.$i" :8500 :$((8499 + i))
+    sed -e "s/^addr: 10.0.0.1/addr: 10.0.0.$i/" -e "s/:8500/:$((8499 + i))/" -e 's|/var/lib/ringcache|data|' \
+        "$ROOT/deploy/production/ringcache.yaml" >ring.yaml
     terminal 'config check' 'SECRET=$(openssl rand -hex 32)' SECRET=$RINGCACHE_CLUSTER_SECRET 'PASSWORD=$(openssl rand -hex 32)' PASSWORD=$RINGCACHE_PASSWORD
     cd ..
 done

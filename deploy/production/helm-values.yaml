@@ -1,0 +1,7 @@
+# The settings of ringcache.yaml as values of the chart, which chooses addresses and memory itself.
+profile: production
+config:
+  max-value: 4mb
+  on-message-gap: close
+  # Each pod is also a proxy, so the service has one address for any Redis client.
+  proxy-addr: ":6379"

@@ -1,0 +1,23 @@
+# A proxy in production, beside an application. Every machine gets this file.
+# RINGCACHE_UPSTREAM_PASSWORD, the password of the nodes, comes from the environment.
+
+# Clients of other machines need another address, and RINGCACHE_PASSWORD.
+addr: 127.0.0.1:6379
+# Several nodes, so that the proxy can start while one is down.
+upstream: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
+
+# Read from replicas while a node is silent.
+profile: production
+# Close subscribers that may have missed messages, so that they know.
+on-message-gap: close
+
+# /metrics and /readyz. A node on this machine has port 8500.
+admin: 127.0.0.1:8501
+
+# Run any transaction across slots, such as redis-py's pipeline(). It is then atomic only within each slot.
+#split-transactions: all
+# Close connections that an application has leaked. A pool that does not reconnect then fails a call.
+#idle-timeout: 5m
+
+# TLS to the nodes.
+#upstream-tls-ca: /etc/ringcache/ca.pem

@@ -1,0 +1,31 @@
+# A node in production. Every machine gets this file, and only addr differs.
+# RINGCACHE_CLUSTER_SECRET and RINGCACHE_PASSWORD come from the environment.
+
+# This machine's address.
+addr: 10.0.0.1:7001
+# About three nodes. A node that is added later need not be among them.
+seeds: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
+
+# Replicas, quick failover, and the protection of sessions under their stock names.
+profile: production
+# Other sessions need a class, which replaces the profile's. This is Laravel's: see docs/develop/frameworks.md.
+#key-classes: sessions high db2:""*
+
+# A size such as 4gb, or a share of the machine's memory.
+max-memory: 60%
+# Whole pages often exceed the default of 256kb.
+max-value: 4mb
+
+# The node's ID, and the entries that it keeps across a planned restart.
+data-dir: /var/lib/ringcache
+# The console, /metrics and /readyz.
+admin: 127.0.0.1:8500
+
+# For a built-in proxy (proxy-addr): close subscribers that may have missed messages, so that they know.
+on-message-gap: close
+
+# TLS, with passwords for clients. Turning it on later means stopping the whole cluster.
+#tls-cert: /etc/ringcache/node.pem
+#tls-key: /etc/ringcache/node.key
+#tls-ca: /etc/ringcache/ca.pem
+#tls-auth-clients: no
