@@ -5,7 +5,7 @@ cp -r "$ROOT/deploy/production" deploy
 sudo() { "$@"; }
 for i in 1 2 3; do
     # The three hosts share a file system and a loopback interface here.
-    sed -e "s/:8500/:$((8499 + i))/" -e "s|/var/lib/ringcache|data$i|" deploy/production/ringcache.yaml >$i.yaml
+    sed -e "s/:8500/:$((8490 + 10 * i))/" -e "s/60%/1gb/" -e "s|/var/lib/ringcache|data$i|" deploy/production/ringcache.yaml >$i.yaml
     terminal 'production/ringcache.yaml' SECRET=... SECRET=$RINGCACHE_CLUSTER_SECRET PASSWORD=... PASSWORD=$RINGCACHE_PASSWORD \
         'addr 10.0.0.1' "addr 10.0.0.$i" deploy/production/ringcache.yaml $i.yaml /var/lib/ringcache data$i '"$USER"' "$(id -u)"
 done
