@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -78,7 +79,12 @@ func (n *Node) awaitDropped(ctx context.Context) bool {
 		}
 	}
 
-	return true
+	// Nodes that leave together need that time to hear of each other, also after one has left the View. Else
+	// one's end would pass for a failure, and the other's file could not be ordered against its later writes.
+	p := n.pub.Load()
+	leavesToo := func(m topology.Member) bool { return m.ID != n.id && m.State == topology.Draining }
+
+	return len(p.departed) == 0 && !slices.ContainsFunc(p.view.Members(), leavesToo)
 }
 
 // reportLoss names what a drain leaves behind, also in the events of the other members.
