@@ -27,10 +27,10 @@ const (
 // editor stands in for the operator in sudoedit. The production files have the other addresses already.
 const editor = `#!/bin/sh
 for file; do :; done
-case $file in
-*/ringcache*.yaml) sed -i 's/^addr: .*/addr: %s:7001/' "$file" ;;
-*/ringcache*.env) sed -i -e 's/^#\(.*SECRET=\)/\1a-secret-of-the-test/' -e 's/^#\(.*PASSWORD=\)/\1a-password/' "$file" ;;
-*/proxy*.env) sed -i 's/^#\(.*UPSTREAM_PASSWORD=\)/\1a-password/' "$file" ;;
+case ${file##*/} in
+ringcache*.yaml) sed -i 's/^addr: .*/addr: %s:7001/' "$file" ;;
+ringcache*.env) sed -i -e 's/^#\(.*SECRET=\)/\1a-secret-of-the-test/' -e 's/^#\(.*PASSWORD=\)/\1a-password/' "$file" ;;
+proxy*.env) sed -i 's/^#\(.*UPSTREAM_PASSWORD=\)/\1a-password/' "$file" ;;
 esac
 `
 
@@ -70,7 +70,8 @@ func debIn(t *testing.T, dir string) string {
 type site struct {
 	t        *testing.T
 	machines []*machine
-	pages    int // how many are stored
+	pages    int  // how many are stored
+	earlier  bool // they have the earlier release, which lacks --verified
 }
 
 func newSite(t *testing.T, image string, count int) *site {
@@ -121,7 +122,11 @@ func (s *site) expect(after string, nodes int) {
 	s.t.Helper()
 
 	app := s.machines[0]
-	app.run(fmt.Sprintf("ringcache cluster wait --replicated --verified --nodes %d --timeout 5m", nodes))
+	wait := fmt.Sprintf("ringcache cluster wait --replicated --nodes %d --timeout 5m", nodes)
+	if !s.earlier {
+		wait += " --verified"
+	}
+	app.run(wait)
 
 	gotSessions := s.found(sessions)
 	gotPages, _ := app.try(fmt.Sprintf("seq -f 'strlen page:%%g' %d | redis-cli | grep -cx 300000", s.pages))
@@ -318,12 +323,14 @@ func (s *site) upgrade(earlier, deb string) {
 	}
 	app.run("systemctl enable --now ringcache-proxy; until redis-cli ping; do sleep 1; done")
 	s.store(0)
+	s.earlier = true
 	s.expect("the earlier release's set-up", 3)
+	s.earlier = false
 
 	// dpkg would fail here if it had to ask about an edited file.
 	for _, m := range s.machines {
 		before := m.property(nodeUnit, "MainPID")
-		if advice := m.install(deb); !strings.Contains(advice, "systemctl restart ringcache\n") || m.property(nodeUnit, "MainPID") != before {
+		if advice := m.install(deb); !strings.Contains(advice, "at a time, run: systemctl restart ringcache") || m.property(nodeUnit, "MainPID") != before {
 			s.t.Fatalf("the upgrade has restarted the node, or does not say how to:\n%s", advice)
 		}
 	}
