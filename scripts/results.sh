@@ -88,7 +88,7 @@ bench() { go run -C bench "./$1" "${@:2}"; }
 
 # Six machines of 4 GiB do not fit into memory together.
 calm_full() {
-    local flags=(-ringcache "$ringcache" -valkey "$VALKEY" $(brief -warm 1s -turn 1s -turns 2))
+    local flags=(-ringcache "$ringcache" -valkey "$VALKEY" -turns 4 $(brief -warm 1s -turn 1s -turns 2))
     bench calm full "${flags[@]}" -memory 64,1024 $(brief -memory 64)
     bench calm full "${flags[@]}" -memory 1024 -row-size 200 $(brief -memory 32)
     bench calm full "${flags[@]}" -memory 4096 -apart $(brief -memory 48)
