@@ -43,6 +43,10 @@ func closedFor(s *site, p *Proxy, grace, pause time.Duration, requests int) (ope
 }
 
 func TestPortWasClosedWhileTheProxyDrained(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
+
 	withSite(t, nil, func(t *testing.T, s *site) {
 		p := s.proxy("proxy", Options{})
 		s.dial(p.Addr()).want("SET large "+strings.Repeat("v", 200_000), "OK")

@@ -157,6 +157,10 @@ func (l *sharedLog) into(o Options) Options {
 func withoutOwnFeeds(o *node.Options) { o.Users = []string{"plain on >pw ~* &* +@all -client|capa"} }
 
 func TestLostMessagesWereHiddenFromSubscribers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
+
 	faults := map[string]func(s *site, name string, others []string){
 		"crash": func(s *site, name string, others []string) { s.crash(name, others...) },
 		"silence": func(s *site, name string, others []string) {
@@ -273,6 +277,10 @@ func TestSilentNodeDoesNotStallSubscribe(t *testing.T) {
 }
 
 func TestNewNodeThatIsFoundTooLateIsAGap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
+
 	for name, size := range map[string]int{"replayed": 100, "too many to keep": 200_000} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -309,6 +317,10 @@ func TestPatternsMissedTheEventsOfOtherNodes(t *testing.T) {
 }
 
 func TestProxyHasMoreSubscriptionsThanOneClientMay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
+
 	withSite(t, nil, func(t *testing.T, s *site) {
 		const each = 10_000
 		p := s.proxy("proxy", Options{})

@@ -117,6 +117,10 @@ func TestFlushOfOneNodeLeavesTheOthersTheirScripts(t *testing.T) {
 }
 
 func TestGeneratedScriptsPushOutNoLoadedOne(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
+
 	withSite(t, nil, func(t *testing.T, s *site) {
 		c := s.dial(s.proxy("proxy", Options{}).Addr())
 		loaded := c.do("SCRIPT LOAD return(0)")

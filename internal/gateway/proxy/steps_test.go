@@ -10,6 +10,10 @@ import (
 )
 
 func TestLargeCacheCouldNotBeCleared(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
+
 	t.Parallel()
 	const n = maxParts + 9000
 	c := dial(t, startProxy(t, Options{}, startRing(t, 3)[0].Addr).Addr())
