@@ -9,12 +9,8 @@ import (
 
 // Most rounds of lists (heat.go) need no walk, because the engine names the keys that were used.
 
-const (
-	// maxUses bounds those that wait for the rounds of all receivers together.
-	maxUses = 32 << 10
-	// agedKeys is about how many keys the slots of one portion have. The receiver may have to walk their copies.
-	agedKeys = 8 * heatLooks
-)
+// agedKeys is about how many keys the slots of one portion have. The receiver may have to walk their copies.
+const agedKeys = 8 * heatLooks
 
 // pendingUses are the keys that the next round of one receiver has to list.
 type pendingUses struct {
@@ -55,7 +51,7 @@ func (t *target) addUses(uses []engine.Use, complete bool) {
 	}
 }
 
-func (t *target) mostUses() int { return maxUses / t.s.receivers() }
+func (t *target) mostUses() int { return 2 * t.s.eng.MostUses() / t.s.receivers() }
 
 // listUses is listPortion for a round that has its keys in heatPass.uses.
 func (t *target) listUses(w *writer) (names int) {

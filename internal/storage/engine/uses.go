@@ -7,8 +7,10 @@ import "math/bits"
 // The lists are short. Under a load that overflows them, the reads pay for a walk.
 
 const (
-	// maxUses bounds the lists of all shards between two calls of TakeUses.
+	// maxUses is MostUses up to a gigabyte.
 	maxUses = 16 << 10
+	// bytesPerUse lets larger engines list more. They have more keys that must not idle, which each round lists again.
+	bytesPerUse = 64 << 10
 	// useEpochBits: a key with all its reads is listed once in so many bits of seconds.
 	useEpochBits = 3
 
@@ -52,12 +54,15 @@ func (s *shard) read(r record, tick uint32) {
 func (s *shard) noteUse(r record) {
 	switch {
 	case s.used.overran || s.e.hitSample.below.Load() == 0:
-	case len(s.used.uses) >= maxUses>>s.e.bits:
+	case len(s.used.uses) >= s.e.MostUses()>>s.e.bits:
 		s.used.overran = true
 	default:
 		s.used.uses = append(s.used.uses, useOf(r.slot(), s.hashOf(r)))
 	}
 }
+
+// MostUses bounds the lists of all shards between two calls of TakeUses.
+func (e *Engine) MostUses() int { return max(maxUses, int(e.MaxBytes()/bytesPerUse)) }
 
 // TakeUses appends the keys that were read since the last call, and those whose copies must not idle.
 // A key may be there several times. complete is false if some were left out.

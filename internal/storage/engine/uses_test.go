@@ -87,3 +87,15 @@ func TestUsesAreBoundedAndSayWhenSomeAreMissing(t *testing.T) {
 		t.Errorf("afterwards: %v, complete = %v", got, complete)
 	}
 }
+
+func TestLargeEngineListedNoMoreUsesThanASmallOne(t *testing.T) {
+	e, err := New(Options{MaxBytes: 4 << 30, NoBackground: true, Now: func() int64 { return 1 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+
+	if most := e.MostUses(); most != 4*maxUses {
+		t.Errorf("it lists %d uses, want %d", most, 4*maxUses)
+	}
+}
