@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -138,7 +139,11 @@ func TestRespawnedProcessRedirectsDuringTheTakeover(t *testing.T) {
 }
 
 func TestLeaveGossipedOnAfterAllHadHeard(t *testing.T) {
-	for silent, most := range map[bool]time.Duration{false: 300 * time.Millisecond, true: 3500 * time.Millisecond} {
+	// The drain takes a Tick, the next round of gossip is up to a Tick away, and the leave gets one and a half.
+	// Gossip draws its receivers by lot, so now and then a member hears a round later.
+	const whenAllHear = 5 * timing.Tick
+
+	for silent, most := range map[bool]time.Duration{false: whenAllHear, true: 3500 * time.Millisecond} {
 		simulate(t, func(t *testing.T, s *Sim) {
 			s.Gossip = NewGossipNet(s.Net)
 			replicaCluster(t, s, 0, "a", "b")
