@@ -74,14 +74,18 @@ type heatPass struct {
 	next         int64 // when the next portion is due
 }
 
-// retries are slots whose keys are offered again, ever more seldom. After a crash a holder has little room at
+// retries are slots whose used keys are offered twice more. After a crash a holder has little room at
 // first, and declines even hot keys. Those must not have to wait for their next read.
 type retries struct {
 	slots    handoff.Set
 	at, wait int64 // ms
 }
 
-const firstRetry, lastRetry = 4_000, 256_000
+// The waits before the retries, in ms. Each retry walks the slots, which takes seconds of CPU in a large node.
+const (
+	firstRetry = 4_000
+	lastRetry  = 16_000
+)
 
 func (r *retries) add(slot uint16, now int64) {
 	r.slots.Add(slot)
@@ -96,9 +100,10 @@ func (r *retries) take(now int64) (due handoff.Set) {
 	}
 
 	due = r.slots
-	r.wait *= 2
-	r.at = now + r.wait
-	if r.wait > lastRetry {
+	if r.wait == firstRetry {
+		r.wait = lastRetry
+		r.at = now + r.wait
+	} else {
 		*r = retries{}
 	}
 
@@ -126,6 +131,8 @@ func (t *target) allowHeat() {
 
 	if t.appetite.Roomy && !t.hasRoomAgain() {
 		t.used = pendingUses{}
+		h.refilled = retries{}
+
 		return
 	}
 

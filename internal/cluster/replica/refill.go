@@ -182,6 +182,9 @@ func (t *target) offer(w *writer) {
 		case walk == &f.used && !k.Heat.Used():
 		case t.appetite.Takes(k) || t.claims.slots.Has(k.Slot):
 			w.list(listedKey{KeyHeat: k})
+			if k.Heat.Used() {
+				t.heat.refilled.add(k.Slot, w.b.Sent)
+			}
 		default:
 			declined.noteDeclined(k.Heat)
 		}

@@ -292,7 +292,6 @@ func (t *target) answered(b *Batch, answer Ack) {
 // noteOpened begins the refill of a slot. A Batch that opens slots is always asked, so its answer is the next. mu is held.
 func (t *target) noteOpened(slot uint16) {
 	t.owed.add(slot)
-	t.heat.refilled.add(slot, t.s.eng.Now())
 	if t.claims.slots.Has(slot) {
 		t.set(slot, copyMends)
 		return
