@@ -131,6 +131,9 @@ func FuzzMeta(f *testing.F) {
 	f.Add(name, appendMeta(nil, &m, "10.0.0.1"))
 	m = topology.Member{ID: m.ID, State: topology.Active, Weight: 2, OldWeight: 0.5, Progress: 0.25, Host: "cache-0", Port: 7001, Sequence: 300}
 	f.Add(name, appendMeta(nil, &m, "10.0.0.1"))
+	empty := appendMeta(nil, &m, "10.0.0.1")
+	empty[1] |= flagEmpty
+	f.Add(name, empty)
 	f.Add(name, []byte{0x12, 0x0B, 0x01, 0x1b, 0x59, 0xff, 'x'})
 	f.Add(name[:40], []byte{})
 	f.Add(strings.Repeat("-", nameLength), []byte{0x10})
@@ -142,7 +145,13 @@ func FuzzMeta(f *testing.F) {
 		if _, err := topology.NewView(topology.Params{}, nil, []topology.Member{m.Member}, nil); err != nil {
 			t.Fatalf("decoded an entry that no View accepts: %v", err)
 		}
-		again, err := decodeMeta(nodeName(m.ID, m.Boot), "10.0.0.1:17001", m.level.AppendGossip(appendMeta(nil, &m.Member, "10.0.0.1")))
+
+		encoded := m.level.AppendGossip(appendMeta(nil, &m.Member, "10.0.0.1"))
+		if m.empty {
+			encoded[1] |= flagEmpty
+		}
+
+		again, err := decodeMeta(nodeName(m.ID, m.Boot), "10.0.0.1:17001", encoded)
 		if err != nil || again != m {
 			t.Fatalf("%+v became %+v, %v", m, again, err)
 		}
