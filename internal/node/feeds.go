@@ -44,10 +44,10 @@ func (n *Node) registerFeeds(r *service.Registry) {
 		},
 		Tick: func() {
 			switch {
-			case n.front == nil || !n.running.Load():
+			case !n.running.Load():
 			case since.IsZero():
 				since = time.Now()
-			case time.Since(since) >= recentFor:
+			case time.Since(since) >= recentFor && n.front != nil:
 				n.front.KeepRecent(false)
 			}
 		},
