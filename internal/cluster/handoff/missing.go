@@ -221,16 +221,30 @@ func (b *Barrier) Withheld() (slots Set, awaited []Awaited) {
 		}
 	}
 
-	heardAll := b.hasAllBranches() && len(b.pending) == 0 && !b.unrevealed
+	if b.hasAllBranches() && len(b.pending) == 0 && !b.unrevealed {
+		b.heardOut = b.cur.Members
+	}
+
 	for _, process := range slices.Sorted(maps.Keys(processes)) {
 		m := b.nameOf(process)
-		node := Awaited{ID: m.ID, Addr: m.Addr, Back: heardAll && !m.ID.IsZero() && b.isBack(&m)}
+		node := Awaited{ID: m.ID, Addr: m.Addr, Back: !m.ID.IsZero() && b.isHeardOut(&m)}
 		if !slices.ContainsFunc(awaited, func(other Awaited) bool { return other.ID == node.ID }) {
 			awaited = append(awaited, node)
 		}
 	}
 
 	return slots, awaited
+}
+
+// isHeardOut tells whether a node is back and has brought all that it has. Each change of the members has them
+// all asked again, but a process that had no file then has none now.
+func (b *Barrier) isHeardOut(m *Parted) bool {
+	i := b.cur.index(m.ID)
+	if i < 0 {
+		i = slices.Index(b.cur.addrs(), m.Addr)
+	}
+
+	return i >= 0 && slices.Contains(b.heardOut, b.cur.Members[i])
 }
 
 // nameOf returns the node and the address of a process; zero if they are not known here.

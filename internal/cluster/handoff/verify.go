@@ -19,6 +19,8 @@ type verifier struct {
 	departedApart bool
 	// partial are members that still held branches of their warm files when they last agreed.
 	partial []Peer
+	// heardOut were the members when Withheld last found all of their branches here.
+	heardOut []Peer
 	// untried are the members that have neither agreed to this node nor got a slot from it. One that vanishes
 	// then may be from another cluster, and must not make that pass for this one.
 	untried []Peer
