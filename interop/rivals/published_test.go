@@ -16,9 +16,6 @@ var update = flag.Bool("update", false, "write the manual's tables and pictures 
 
 const pages = "../../docs/performance/"
 
-// smallNodes is the commit of the saved runs that the studies at real size have yet to replace.
-const smallNodes = "c401d016"
-
 func TestDocsCurrent(t *testing.T) {
 	hold := func(path, name, table string) {
 		if err := published.Hold(path, name, table, *update); err != nil {
@@ -72,7 +69,7 @@ func checkSettings(t *testing.T, o outcome) {
 		for i, r := range o.runs[who.name] {
 			args := append(o.args(who, firstSeed+i), "-valkey-policy", r.Setting.ValkeyPolicy)
 			today, err := parseOptions(args, io.Discard)
-			if err != nil || (today.settings[0] != r.Setting && r.Commit != smallNodes) {
+			if err != nil || today.settings[0] != r.Setting {
 				t.Errorf("%s, run %d of %s has other settings than the study (%v); measure it again", o.name, 1+i, who.name, err)
 			}
 		}
