@@ -49,9 +49,21 @@ func (w *world) delayCopies(senders []*process, to string, delay time.Duration) 
 		p.lagsInAll.Store(false)
 		p.lag.Store(int64(delay))
 	}
+	w.delayRecentChanges(senders, delay)
 	w.observe()
 
 	return len(senders) > 0 && w.replicas > 0
+}
+
+// delayRecentChanges notes a lag for the changes that may still be gathering for their batch. w.mu is held.
+func (w *world) delayRecentChanges(senders []*process, delay time.Duration) {
+	for _, k := range w.keys {
+		for _, c := range k.changes {
+			if time.Since(c.to) < copiesLag && slices.Contains(senders, c.by) {
+				c.lag = max(c.lag, delay)
+			}
+		}
+	}
 }
 
 func (p *process) lags() bool { return p.lag.Load() > 0 }
