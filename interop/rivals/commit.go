@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"debug/buildinfo"
 	"fmt"
 	"os/exec"
@@ -10,19 +9,12 @@ import (
 	"strings"
 )
 
-// savedIn has the commit that saved a study's results, for those that do not name their own.
-var savedIn = map[string]string{
-	"bad-moments":  "4bc3d050",
-	"overload-100": "15bbe44a",
-	"nodes-48":     "5241f24d",
-}
-
 // commits names the code that a study has measured.
 func (o outcome) commits() string {
 	var all []string
 	for _, runs := range o.runs {
 		for _, r := range runs {
-			all = append(all, cmp.Or(r.Commit, savedIn[o.name]))
+			all = append(all, r.Commit)
 		}
 	}
 	slices.Sort(all)
