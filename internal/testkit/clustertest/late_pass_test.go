@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/memnet"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/lua"
 )
@@ -104,7 +105,7 @@ func (f *freezer) freeze(meanwhile ...[]string) {
 		}
 	}
 
-	pass(8*time.Second + 50*time.Millisecond) // between two ticks of b
+	pass(8*time.Second + 50*time.Millisecond)
 	synctest.Wait()
 }
 
@@ -150,6 +151,10 @@ var pipelines = map[string]func(keys []string) [][]string{
 
 // sender opens a connection to b now, and returns the function that sends a pipeline on it and gives it up.
 func (f *freezer) sender(commands [][]string) (send func()) {
+	// The pipeline arrives at once. If a timer of b fired while it is on the wire, that timer would take the last
+	// reading of the clock. Then b would wake before the pipeline and refuse it, which is right but another test.
+	f.Net.Delay("client", "b", time.Nanosecond-memnet.DefaultLatency)
+
 	conn, err := f.Net.Dialer("client")(f.t.Context(), "b:7001")
 	if err != nil {
 		f.t.Fatal(err)

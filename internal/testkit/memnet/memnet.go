@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// defaultLatency is how long bytes take on a new Network.
-	defaultLatency = 200 * time.Microsecond
+	// DefaultLatency is how long bytes take on a new Network.
+	DefaultLatency = 200 * time.Microsecond
 	// retransmission is how long TCP takes at least to repeat a lost segment.
 	retransmission = 200 * time.Millisecond
 )
@@ -57,7 +57,7 @@ func New() *Network {
 	n := &Network{listeners: map[string]*listener{}, ports: map[string]*GossipPort{}, conns: map[*conn]struct{}{},
 		dials: map[string]int{}, holes: map[string]bool{}, paused: map[string]bool{},
 		blocked: map[[2]string]bool{}, oneWay: map[[2]string]bool{}, changed: make(chan struct{})}
-	n.Latency(defaultLatency)
+	n.Latency(DefaultLatency)
 	return n
 }
 

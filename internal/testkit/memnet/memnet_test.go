@@ -59,7 +59,7 @@ func TestBytesWaitBehindABlockAndEndWithAKill(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { n.Block("a", "b", false) })
 		began, echo := time.Now(), make([]byte, 4)
 		_, _ = c.Write([]byte("ping"))
-		if _, err := io.ReadFull(c, echo); err != nil || string(echo) != "ping" || time.Since(began) != time.Minute+defaultLatency {
+		if _, err := io.ReadFull(c, echo); err != nil || string(echo) != "ping" || time.Since(began) != time.Minute+DefaultLatency {
 			t.Errorf("%q after %v: %v", echo, time.Since(began), err)
 		}
 
