@@ -91,9 +91,12 @@ func TestWhenAStartCountsAsDone(t *testing.T) {
 			if test.before != nil {
 				test.before(r)
 			}
+
+			r.mu.Lock() // the timer appends under it
 			if slices.Contains(lines, "READY=1") {
 				t.Errorf("%s: ready at once", name)
 			}
+			r.mu.Unlock()
 
 			<-time.After(time.Hour)
 			if test.after != nil {
