@@ -1,6 +1,9 @@
 package engine
 
-import "slices"
+import (
+	"runtime"
+	"slices"
+)
 
 // Under a policy that may refuse, memory that background work would free is no reason to do so. The
 // writer does that work itself, until it has room. Its turn is bounded, and the next writer goes on
@@ -15,12 +18,20 @@ const (
 	tidyFactor = 8
 	// tidyTurns is how many turns one write has while others take the room that it makes.
 	tidyTurns = 16
+	// tidyYields is how often one turn yields to the holders of shards that have something to compress: some
+	// milliseconds of its own. It must give up, because such a holder may be waiting for the writer's shard.
+	tidyYields = 64 << 10
 )
 
 // tidy is that turn, for a write that could not reserve n bytes. It evicts nothing, but records may move,
-// and all but the replaced one may be compressed. It reports whether it has made any room.
+// and all but the replaced one may be compressed. It reports whether it has made any room, or has stopped
+// because there was enough. Another writer may take that at any moment, so it is not looked at twice.
 func (s *shard) tidy(n, now int64) (gained bool) {
-	for looks := 0; looks < tidyLooks && s.e.lacks(n) > 0; {
+	for looks := 0; looks < tidyLooks; {
+		if s.e.lacks(n) <= 0 {
+			return true
+		}
+
 		passed := s.cur.passed
 		gone, end := s.sweepSome(now)
 		if end {
@@ -31,7 +42,10 @@ func (s *shard) tidy(n, now int64) (gained bool) {
 	}
 
 	for range maxCompactions + n>>s.e.arena.BlockShift {
-		if s.e.lacks(n) <= 0 || !s.reclaim(fullShare) {
+		if s.e.lacks(n) <= 0 {
+			return true
+		}
+		if !s.reclaim(fullShare) {
 			break
 		}
 	}
@@ -51,22 +65,39 @@ func (s *shard) tidy(n, now int64) (gained bool) {
 func (s *shard) compressFor(n int64, rules *CompressRules) (gained bool) {
 	e := s.e
 	left := tidyBytes + tidyFactor*n
+	yields := 0
 
-	for i := 0; i < 2*len(e.shards) && left > 0 && e.lacks(n) > 0; i++ {
+	for i := 0; i < 2*len(e.shards) && left > 0; {
+		if e.lacks(n) <= 0 {
+			return true
+		}
+
 		o := &e.shards[(s.id+i)&int(e.mask)]
 		again := i >= len(e.shards) && o.anyPassedOver.Load()
 		if !again && o.allExamined.Load() {
+			i++
 			continue
 		}
 
-		s.within(o, func() {
+		reached := s.within(o, func() {
 			if again {
 				o.reopen(false)
 			}
 			before := e.arenaOf(o)
 			left = shardPass{o, &compressor{e: e}, rules, urgent}.until(n, left)
-			gained = gained || e.arenaOf(o) < before
+			foundRoom := left > 0 && !o.allExamined.Load()
+			gained = gained || foundRoom || e.arenaOf(o) < before
 		})
+
+		// A busy shard may be the only one with room to gain. It is waited for in the last round, when all
+		// others have given what they could at once.
+		if !reached && !gained && i >= len(e.shards) && yields < tidyYields {
+			yields++
+			runtime.Gosched()
+			continue
+		}
+
+		i++
 	}
 
 	return gained

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"runtime"
 	"sync"
 	"testing"
 )
@@ -184,6 +185,35 @@ func TestWritersCompressBesideCompressors(t *testing.T) {
 	running.Wait()
 	if found := countRows(t, e, rows, row); found != rows {
 		t.Errorf("%d rows are there", found)
+	}
+	verifyAll(t, e)
+}
+
+func TestWriteWasRefusedBecauseTheShardToCompressWasBusy(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the hold below ends only when the writer yields
+
+	o := compressing(2 << 20)
+	o.Shards = 2
+	e, _, n := refusing(t, o, TypeString)
+	rowIn := func(shard int) int {
+		n++
+		for e.ShardOf(slotFor(n)) != shard {
+			n++
+		}
+
+		return n
+	}
+
+	// The writer compresses its own shard to the end, while all that is left to gain lies in the other.
+	busy := e.LockAny(slotFor(rowIn(1)))
+	refused := rowIn(0)
+	for putRow(e, refused, TypeString, row(refused)) == nil {
+		refused = rowIn(0)
+	}
+
+	go busy.Unlock()
+	if err := putRow(e, refused, TypeString, row(refused)); err != nil {
+		t.Error(err)
 	}
 	verifyAll(t, e)
 }
