@@ -107,7 +107,7 @@ func (b *Barrier) excusesOf(stop uint64) ([]excuse, bool) {
 		}
 
 		excuses = append(excuses, e)
-		if !b.isBack(&parted) { // one that is back without its file counts on neither side
+		if b.indexOfReturned(&parted) < 0 { // one that is back without its file counts on neither side
 			away[parted.ID] = true
 		}
 	}
@@ -133,9 +133,14 @@ func (w *wait) excuse(process uint64) (e excuse, said Parted) {
 	return e, said
 }
 
-// isBack tells whether another process of a node is a member. A node that has lost its directory has a new ID.
-func (b *Barrier) isBack(m *Parted) bool {
-	return b.cur.index(m.ID) >= 0 || slices.Contains(b.cur.addrs(), m.Addr)
+// indexOfReturned returns the index among the members of another process of a node, or -1 if it is not back.
+// A node that has lost its directory has a new ID.
+func (b *Barrier) indexOfReturned(m *Parted) int {
+	if i := b.cur.index(m.ID); i >= 0 {
+		return i
+	}
+
+	return slices.Index(b.cur.addrs(), m.Addr)
 }
 
 // nodesWithFiles counts the members whose warm files wait to be verified.
@@ -239,10 +244,7 @@ func (b *Barrier) Withheld() (slots Set, awaited []Awaited) {
 // isHeardOut tells whether a node is back and has brought all that it has. Each change of the members has them
 // all asked again, but a process that had no file then has none now.
 func (b *Barrier) isHeardOut(m *Parted) bool {
-	i := b.cur.index(m.ID)
-	if i < 0 {
-		i = slices.Index(b.cur.addrs(), m.Addr)
-	}
+	i := b.indexOfReturned(m)
 
 	return i >= 0 && slices.Contains(b.heardOut, b.cur.Members[i])
 }
