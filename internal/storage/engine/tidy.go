@@ -18,8 +18,9 @@ const (
 	tidyFactor = 8
 	// tidyTurns is how many turns one write has while others take the room that it makes.
 	tidyTurns = 16
-	// tidyYields is how often one turn yields to the holders of shards that have something to compress: some
-	// milliseconds of its own. It must give up, because such a holder may be waiting for the writer's shard.
+	// One turn waits tidyWait milliseconds for the holders of shards that have something to compress. It must
+	// give up, because it holds its own shard meanwhile. tidyYields ends the wait if the clock stands still.
+	tidyWait   = 20
 	tidyYields = 64 << 10
 )
 
@@ -65,7 +66,7 @@ func (s *shard) tidy(n, now int64) (gained bool) {
 func (s *shard) compressFor(n int64, rules *CompressRules) (gained bool) {
 	e := s.e
 	left := tidyBytes + tidyFactor*n
-	yields := 0
+	wait := patience{e: e}
 
 	for i := 0; i < 2*len(e.shards) && left > 0; {
 		if e.lacks(n) <= 0 {
@@ -91,9 +92,7 @@ func (s *shard) compressFor(n int64, rules *CompressRules) (gained bool) {
 
 		// A busy shard may be the only one with room to gain. It is waited for in the last round, when all
 		// others have given what they could at once.
-		if !reached && !gained && i >= len(e.shards) && yields < tidyYields {
-			yields++
-			runtime.Gosched()
+		if !reached && !gained && i >= len(e.shards) && wait.yield() {
 			continue
 		}
 
@@ -101,6 +100,29 @@ func (s *shard) compressFor(n int64, rules *CompressRules) (gained bool) {
 	}
 
 	return gained
+}
+
+// patience is one turn's wait for busy shards.
+type patience struct {
+	e      *Engine
+	ends   int64
+	yields int
+}
+
+// yield lets other goroutines run, and reports false once the wait is over. Counting alone would not bound
+// it: beside a goroutine that computes, each yield takes a whole time slice.
+func (p *patience) yield() bool {
+	now := p.e.now()
+	if p.yields == 0 {
+		p.ends = now + tidyWait
+	}
+	if now >= p.ends || p.yields >= tidyYields {
+		return false
+	}
+
+	p.yields++
+	runtime.Gosched()
+	return true
 }
 
 // until works in one hold until n bytes are free or its bytes of work are spent, and returns the rest of those.

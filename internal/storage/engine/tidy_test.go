@@ -1,9 +1,13 @@
 package engine
 
 import (
+	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
 // refusing returns an engine under noeviction that has a dictionary and n plain rows.
@@ -189,12 +193,12 @@ func TestWritersCompressBesideCompressors(t *testing.T) {
 	verifyAll(t, e)
 }
 
-func TestWriteWasRefusedBecauseTheShardToCompressWasBusy(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the hold below ends only when the writer yields
-
+// behindBusyShard returns a row that an engine under noeviction refuses, because all that is left to gain lies in
+// the shard that busy holds.
+func behindBusyShard(t *testing.T) (e *Engine, advance func(ms int64), busy *Txn, refused int) {
 	o := compressing(2 << 20)
 	o.Shards = 2
-	e, _, n := refusing(t, o, TypeString)
+	e, advance, n := refusing(t, o, TypeString)
 	rowIn := func(shard int) int {
 		n++
 		for e.ShardOf(slotFor(n)) != shard {
@@ -204,16 +208,51 @@ func TestWriteWasRefusedBecauseTheShardToCompressWasBusy(t *testing.T) {
 		return n
 	}
 
-	// The writer compresses its own shard to the end, while all that is left to gain lies in the other.
-	busy := e.LockAny(slotFor(rowIn(1)))
-	refused := rowIn(0)
+	busy = e.LockAny(slotFor(rowIn(1)))
+	refused = rowIn(0)
 	for putRow(e, refused, TypeString, row(refused)) == nil {
 		refused = rowIn(0)
 	}
+
+	return e, advance, busy, refused
+}
+
+func TestWriteWasRefusedBecauseTheShardToCompressWasBusy(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the hold below ends only when the writer yields
+
+	e, _, busy, refused := behindBusyShard(t)
 
 	go busy.Unlock()
 	if err := putRow(e, refused, TypeString, row(refused)); err != nil {
 		t.Error(err)
 	}
 	verifyAll(t, e)
+}
+
+func TestRefusedWriteHeldItsShardUntilAScriptEnded(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+
+	e, advance, busy, refused := behindBusyShard(t)
+	defer busy.Unlock()
+
+	// A script computes, so each yield of the writer gives it a whole time slice.
+	const slice = 10
+	var answered atomic.Bool
+	var script sync.WaitGroup
+	script.Go(func() {
+		for !answered.Load() {
+			advance(slice)
+			runtime.Gosched()
+		}
+	})
+
+	began := e.now()
+	err := putRow(e, refused, TypeString, row(refused))
+	waited := e.now() - began
+	answered.Store(true)
+	script.Wait()
+
+	if !errors.Is(err, errs.ErrNoMemory) || waited > 100 {
+		t.Errorf("the write ended after %d ms: %v", waited, err)
+	}
 }
