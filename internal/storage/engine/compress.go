@@ -94,6 +94,7 @@ type compression struct {
 	booked    atomic.Int64 // bytes of the limit that the dictionaries take
 	overdraft atomic.Int64 // see Engine.overdraft
 	debt      atomic.Int64 // see CatchUp
+	gaveUpAt  atomic.Int64 // when a writer last waited in vain; see tidyRest
 
 	saved   atomic.Int64 // see countSaving
 	damaged atomic.Int64

@@ -18,10 +18,13 @@ const (
 	tidyFactor = 8
 	// tidyTurns is how many turns one write has while others take the room that it makes.
 	tidyTurns = 16
-	// One turn waits tidyWait milliseconds for the holders of shards that have something to compress. It must
-	// give up, because it holds its own shard meanwhile. tidyYields ends the wait if the clock stands still.
+	// One turn waits tidyWait milliseconds for the holders of shards that may have something to compress. It
+	// must give up, because it holds its own shard meanwhile. tidyYields ends the wait if the clock stands still.
 	tidyWait   = 20
 	tidyYields = 64 << 10
+	// After a wait in vain, nobody waits for tidyRest milliseconds. Each refused write of a pipeline would
+	// otherwise wait for the same long script.
+	tidyRest = 1000
 )
 
 // tidy is that turn, for a write that could not reserve n bytes. It evicts nothing, but records may move,
@@ -113,10 +116,16 @@ type patience struct {
 // it: beside a goroutine that computes, each yield takes a whole time slice.
 func (p *patience) yield() bool {
 	now := p.e.now()
+	gaveUpAt := &p.e.compression.gaveUpAt
+	if since := now - gaveUpAt.Load(); since >= 0 && since < tidyRest {
+		return false
+	}
+
 	if p.yields == 0 {
 		p.ends = now + tidyWait
 	}
 	if now >= p.ends || p.yields >= tidyYields {
+		gaveUpAt.Store(now)
 		return false
 	}
 

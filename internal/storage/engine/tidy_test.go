@@ -214,6 +214,7 @@ func behindBusyShard(t *testing.T) (e *Engine, advance func(ms int64), busy *Txn
 		refused = rowIn(0)
 	}
 
+	advance(tidyRest)
 	return e, advance, busy, refused
 }
 
@@ -229,30 +230,40 @@ func TestWriteWasRefusedBecauseTheShardToCompressWasBusy(t *testing.T) {
 	verifyAll(t, e)
 }
 
-func TestRefusedWriteHeldItsShardUntilAScriptEnded(t *testing.T) {
+func TestRefusedWritesHeldTheirShardUntilAScriptEnded(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 
 	e, advance, busy, refused := behindBusyShard(t)
 	defer busy.Unlock()
 
-	// A script computes, so each yield of the writer gives it a whole time slice.
+	// A script computes, so each yield of the writer gives it a whole time slice. It takes only one between two
+	// looks at the clock, because the runtime may also park the writer for a while.
 	const slice = 10
-	var answered atomic.Bool
+	var looked, answered atomic.Bool
+	now := e.now
+	e.now = func() int64 {
+		looked.Store(true)
+		return now()
+	}
+
 	var script sync.WaitGroup
 	script.Go(func() {
 		for !answered.Load() {
-			advance(slice)
+			if looked.Swap(false) {
+				advance(slice)
+			}
 			runtime.Gosched()
 		}
 	})
+	defer script.Wait()
+	defer answered.Store(true)
 
-	began := e.now()
-	err := putRow(e, refused, TypeString, row(refused))
-	waited := e.now() - began
-	answered.Store(true)
-	script.Wait()
-
-	if !errors.Is(err, errs.ErrNoMemory) || waited > 100 {
-		t.Errorf("the write ended after %d ms: %v", waited, err)
+	// Waiting once for each write of this pipeline would take 2 s.
+	began := now()
+	for i := range 100 {
+		err := putRow(e, refused, TypeString, row(refused))
+		if waited := now() - began; !errors.Is(err, errs.ErrNoMemory) || waited > 500 {
+			t.Fatalf("write %d ended after %d ms: %v", i, waited, err)
+		}
 	}
 }
