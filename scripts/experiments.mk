@@ -4,7 +4,7 @@ RUNS ?= 1000
 SIZES ?=
 SETS ?= split kept soak locks
 
-.PHONY: results rivals bench-compress bench-postgres bench-eviction bench-hitratio
+.PHONY: results rivals bench-compress bench-eviction bench-hitratio
 
 results: ## measure and save the manual's tables, in over two hours (ONLY='production flood' REDIS=PATH VALKEY=PATH TRIAL=1)
 	scripts/results.sh $(ONLY)
@@ -17,9 +17,6 @@ rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, bes
 bench-compress: build ## what compression saves and costs (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && records=$(or $(abspath $(RECORDS)),$$(scripts/records.sh)) && \
 		cd bench && go run ./compress -records "$$records" -valkey "$$valkey" $(ARGS)
-
-bench-postgres: build ## a service on real PostgreSQL through faults of cache and database (ARGS='-clients sdk -run cache')
-	@cd bench && go run ./postgres $(ARGS)
 
 bench-eviction: $(if $(RINGCACHE),,build) ## drawn loads on a full node beside Valkey's LRU and LFU, 4 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seeds 7,20-24')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && go test -v -run='^$$' -bench=BesideValkey -benchtime=1x -timeout=0 \

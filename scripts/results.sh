@@ -95,7 +95,7 @@ calm_full() {
 }
 
 grace() {
-    local flags=(-binary "$ringcache" -valkey "$VALKEY" -plain slow,down,expiry -fault 2m $(brief -fault 5s))
+    local flags=(-binary "$ringcache" -valkey "$VALKEY" $(brief -fault 5s))
     bench postgres "${flags[@]}"
     bench postgres "${flags[@]}" -full
 }

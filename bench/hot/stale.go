@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/testkit/staleness"
@@ -46,7 +47,7 @@ func (w *Worker) Disturb(o Order, _ *bool) error {
 func stale(ctx context.Context, o options) (t *report.Table, err error) {
 	flags := []string{"--hotkey-rules", staleness.Rules, "--hold-down", "3s"}
 	err = withCluster(o.binary, func(c *cluster) error {
-		if err := c.Grow(ctx, nodes, flags...); err != nil {
+		if err := servers.Grow(ctx, c.Fleet, nodes, flags...); err != nil {
 			return err
 		}
 		return withWorkers(ctx, func(all []process) error {
@@ -92,7 +93,7 @@ func faults(ctx context.Context, o options, c *cluster, all []process, flags []s
 		disturb,
 		func() error { return freeze(all[0].cmd.Process.Pid, o.phase) },
 		toOwner(func(p *proc.Process) error { return freeze(p.PID(), o.phase) }),
-		func() error { return c.Grow(ctx, 2, flags...) },
+		func() error { return servers.Grow(ctx, c.Fleet, 2, flags...) },
 		toOwner(func(p *proc.Process) error { return p.Term(ctx, time.Minute) }),
 		toOwner(func(p *proc.Process) error {
 			p.Kill()

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -38,10 +37,8 @@ func installedPostgres() string {
 // database is a PostgreSQL server with a directory and a port of its own.
 type database struct {
 	bin, dir, addr string
-	flags          []string
 	group          proc.Group
 	server         *proc.Process // nil while it is stopped
-	stopped        []int         // processes that hang has stopped
 }
 
 func newDatabase(bin string) (*database, error) {
@@ -108,15 +105,9 @@ func (d *database) create(ctx context.Context) error {
 		"INSERT INTO users SELECT i, repeat('x', 100), 0 FROM generate_series(0, %d) i", rows-1))
 }
 
-// follow makes a streaming replica that applies each commit so much later.
-func (d *database) follow(ctx context.Context, primary *database, lag time.Duration) error {
-	d.flags = []string{"-c", fmt.Sprintf("recovery_min_apply_delay=%dms", lag.Milliseconds())}
-	return d.prepare(ctx, "pg_basebackup", "-d", primary.url(), "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
-}
-
 func (d *database) start(ctx context.Context) (err error) {
 	host, port, _ := net.SplitHostPort(d.addr)
-	line := d.command("postgres", append([]string{"-h", host, "-p", port, "-k", "", "-F"}, d.flags...)...)
+	line := d.command("postgres", "-h", host, "-p", port, "-k", "", "-F")
 	if d.server, err = d.group.Start(ctx, proc.Spec{Binary: line[0], Args: line[1:], Addr: d.addr, Dir: "/"}); err != nil {
 		return err
 	}
@@ -131,48 +122,10 @@ func (d *database) stop(ctx context.Context) error {
 	return server.Wait(ctx)
 }
 
-// hang stops the server and all its children, so that connections and queries get no answer.
-func (d *database) hang(ctx context.Context) error {
-	db, err := sql.Open("pgx", d.url())
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	if err := db.PingContext(ctx); err != nil {
-		return err
-	}
-	d.stopped = []int{d.server.PID()} // first, so that the list is complete
-	d.server.Signal(syscall.SIGSTOP)
-	list, err := db.QueryContext(ctx, "SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()")
-	if err != nil {
-		return err
-	}
-	defer list.Close()
-	for list.Next() {
-		var pid int
-		if err := list.Scan(&pid); err != nil {
-			return err
-		}
-		d.stopped = append(d.stopped, pid)
-		_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have ended
-	}
-	return list.Err()
-}
-
-func (d *database) resume(context.Context) (err error) {
-	for _, pid := range d.stopped {
-		if failed := syscall.Kill(pid, syscall.SIGCONT); failed != syscall.ESRCH {
-			err = errors.Join(err, failed)
-		}
-	}
-	d.stopped = nil
-	return err
-}
-
 func (d *database) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), setupLimit)
 	defer cancel()
-	if d.resume(ctx) == nil && d.server != nil {
+	if d.server != nil {
 		_ = d.stop(ctx) // or else it is killed
 	}
 	d.group.Close()

@@ -23,7 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// With -plain, an application that knows nothing of ring-cache meets a database in trouble. Each cache
+// An application that knows nothing of ring-cache meets a database in trouble. Each cache
 // has its own copy of the application, and all get the same requests at the same time.
 
 const (

@@ -119,28 +119,20 @@ func (a *plainApp) startCache(ctx context.Context, cleanup *closers) (addr strin
 	}
 	cleanup.add(func() { f.Close() })
 
-	port, err := proc.FreePorts("127.0.0.1", a.nodes)
-	if err != nil {
+	if err := servers.Grow(ctx, f, a.nodes); err != nil {
 		return "", err
 	}
+	first := f.Addrs()[0]
 
-	s := &stage{nodes: f}
-	for i := range a.nodes {
-		s.addrs = append(s.addrs, fmt.Sprint("127.0.0.1:", port+i))
-	}
-	if err := s.startNodes(ctx); err != nil {
-		return "", err
-	}
-
-	admin := redis.NewClient(&redis.Options{Addr: s.addrs[0]})
+	admin := redis.NewClient(&redis.Options{Addr: first})
 	defer admin.Close()
 
 	if err := admin.Do(ctx, "RING", "PROTECT", "SET", a.rule).Err(); err != nil || a.nodes == 1 {
-		return s.addrs[0], err
+		return first, err
 	}
 
 	return keep(servers.StartProxy(servers.Options{}, func(addr string) ([]string, error) {
-		return []string{a.binary, "proxy", "--addr", addr, "--upstream", s.addrs[0]}, nil
+		return []string{a.binary, "proxy", "--addr", addr, "--upstream", first}, nil
 	}))
 }
 

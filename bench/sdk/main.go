@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 )
 
@@ -108,7 +109,7 @@ func (e experiment) measure(ctx context.Context, o options) (*report.Table, erro
 		return nil, err
 	}
 	defer nodes.Close()
-	if err := nodes.Grow(ctx, e.nodes); err != nil {
+	if err := servers.Grow(ctx, nodes, e.nodes); err != nil {
 		return nil, fmt.Errorf("starting nodes from -binary %s: %w", o.binary, err)
 	}
 	t, err := e.run(ctx, o, nodes.Addrs())

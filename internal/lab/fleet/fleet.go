@@ -91,16 +91,6 @@ func (f *Fleet) Add(ctx context.Context, flags ...string) (*proc.Process, error)
 	return f.AddAt(ctx, addr, flags...)
 }
 
-// Grow adds nodes, and waits until the cluster has settled.
-func (f *Fleet) Grow(ctx context.Context, nodes int, flags ...string) error {
-	for range nodes {
-		if _, err := f.Add(ctx, flags...); err != nil {
-			return err
-		}
-	}
-	return f.Settle(ctx)
-}
-
 // Settle waits until the cluster has settled; see Inspector.Settled.
 func (f *Fleet) Settle(ctx context.Context) error {
 	err := proc.PollEach(ctx, askEvery, settleLimit, func(ctx context.Context) error {
