@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all="production flood overload-100 bad-moments nodes-48 calm-full calm commands loads memory eviction hitratio sdk rules embed proxy grace compression"
+all="production replica-share flood overload-100 bad-moments nodes-48 calm-full calm commands loads memory eviction hitratio sdk rules embed proxy grace compression"
 chosen=${*:-$all}
 work=$PWD/bin/results
 results=$PWD/docs/performance/results
@@ -109,6 +109,7 @@ study() {
         compare policies,production 3 '-memory 64 -logins 2000 -warm 50000 -valkey-factor 1.08 -peace 3s -least 0s -away 1s'
         compare dying 3 ''
         ;;
+    replica-share) compare "$(brief policies,)replica-share" 1 '-memory 64 -logins 2000 -warm 50000 -peace 3s -least 0s -away 1s' ;;
     flood) compare flood 3 '-memory 32 -peace 2s -warm 10000' ;;
     overload-100) compare overload-100 1 '-overload 15s' ;;
     bad-moments) compare bad-moments 1 '-least 0s -watch 1s -freeze 8s' ;;

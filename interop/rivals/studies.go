@@ -94,6 +94,17 @@ var studies = []study{
 		page:       "events.md",
 	},
 	{
+		name:  "replica-share",
+		flags: realSize + "-events kill",
+		contenders: []contender{
+			ringProfile,
+			{name: "half", title: "`replica-memory: 50%`", product: production, flags: "-ring-flags=--replica-memory=50%"},
+			bestOf(equalWhenLarge),
+		},
+		figures: []figure{meanLoads, keysKept},
+		page:    "faults.md",
+	},
+	{
 		name:       pictureStudy,
 		flags:      webShop + "-memory 64 -logins 2000 -workers 16 -rate 200 -fits 600 -warm 0 -peace 4s -least 19s -away 10s -events silent",
 		contenders: []contender{ringProfile, bestOf(equalWhenSmall)},
