@@ -22,7 +22,7 @@ const (
 	// must give up, because it holds its own shard meanwhile. tidyYields ends the wait if the clock stands still.
 	tidyWait   = 20
 	tidyYields = 64 << 10
-	// After a wait in vain, nobody waits for tidyRest milliseconds. Each refused write of a pipeline would
+	// After a wait in vain, no wait begins for tidyRest milliseconds. Each refused write of a pipeline would
 	// otherwise wait for the same long script.
 	tidyRest = 1000
 )
@@ -117,13 +117,14 @@ type patience struct {
 func (p *patience) yield() bool {
 	now := p.e.now()
 	gaveUpAt := &p.e.compression.gaveUpAt
-	if since := now - gaveUpAt.Load(); since >= 0 && since < tidyRest {
-		return false
-	}
 
 	if p.yields == 0 {
+		if since := now - gaveUpAt.Load(); since >= 0 && since < tidyRest {
+			return false
+		}
 		p.ends = now + tidyWait
 	}
+
 	if now >= p.ends || p.yields >= tidyYields {
 		gaveUpAt.Store(now)
 		return false

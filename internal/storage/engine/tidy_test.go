@@ -267,3 +267,19 @@ func TestRefusedWritesHeldTheirShardUntilAScriptEnded(t *testing.T) {
 		}
 	}
 }
+
+func TestOneWritersTimeoutEndedTheWaitOfOthers(t *testing.T) {
+	e, c := newTest(t, compressing(2<<20))
+	first := patience{e: e}
+	second := patience{e: e}
+	third := patience{e: e}
+
+	first.yield()
+	c.add(tidyWait - 1)
+	second.yield()
+	c.add(1)
+
+	if first.yield() || !second.yield() || third.yield() {
+		t.Error("only the wait that has begun and has time left may go on")
+	}
+}
