@@ -69,8 +69,11 @@ const (
 	// EmptyReturns keeps no place for a restarted process that says in the gossip that it has no file.
 	EmptyReturns = SharedScripts
 
+	// Renewals adds format 9 of the inventory, in which a change log tells renewals from writes and deletes.
+	Renewals Level = 7
+
 	// Current is the level of this build.
-	Current = SharedScripts
+	Current = Renewals
 )
 
 // Has reports whether a node of this level has a feature.
