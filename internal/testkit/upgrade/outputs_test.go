@@ -111,7 +111,7 @@ func leftOut(t *testing.T, r release, text string) (requests []string) {
 	}
 	for _, m := range regexp.MustCompile(`\tring\|(\w+) keys`).FindAllStringSubmatch(text, -1) {
 		request := " RING " + strings.ToUpper(m[1])
-		if !regexp.MustCompile(`(?m)^(# )?\w+` + request + `\b`).MatchString(text) {
+		if !regexp.MustCompile(`(?m)^(# )?\w+( refuses)?` + request + `\b`).MatchString(text) {
 			requests = append(requests, "node"+request)
 		}
 	}
