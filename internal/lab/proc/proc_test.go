@@ -205,3 +205,21 @@ func TestTailIsBounded(t *testing.T) {
 		t.Errorf("%d, %q", l.found, l.String()[len(l.String())-20:])
 	}
 }
+
+func TestOutputGetsWhatTheLogGets(t *testing.T) {
+	var g Group
+	defer g.Close()
+
+	var output strings.Builder
+	s := spec(t)
+	s.Output = &output
+	p, err := g.Start(t.Context(), s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Kill()
+
+	if !strings.HasPrefix(output.String(), "a peer is dead\n") || !strings.HasSuffix(output.String(), p.Log()) || p.Counted() != 2 {
+		t.Errorf("the output is %q, and the log %q", &output, p.Log())
+	}
+}

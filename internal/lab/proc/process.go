@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -34,6 +35,8 @@ type Spec struct {
 	Env []string
 	// NoWait makes Start return before the port answers.
 	NoWait bool
+	// Output, if not nil, gets all that the process prints. Log has only the end.
+	Output io.Writer
 }
 
 // Process is a process of a Group.
@@ -59,6 +62,10 @@ func (g *Group) Start(ctx context.Context, s Spec) (*Process, error) {
 	p.cmd.Dir = s.Dir
 	p.cmd.Env = append(environment(), s.Env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
+	if s.Output != nil {
+		p.cmd.Stdout = io.MultiWriter(&p.log, s.Output)
+		p.cmd.Stderr = p.cmd.Stdout // one writer, so that both streams share a pipe and keep their order
+	}
 	p.cmd.SysProcAttr = dieWithParent()
 	if err := g.run(p); err != nil {
 		return nil, fmt.Errorf("starting %s: %w", s.Binary, err)
