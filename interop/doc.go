@@ -5,5 +5,5 @@
 // ring-cache. It talks to the server over sockets only; of the main module it
 // imports internal/lab/drill, whose checker and scenarios the stock clients drive too, and
 // internal/lab/proc, which finds free ports, and internal/testkit/redistest.
-// The program in rivals is `make rivals`.
+// The program in rivals is `make rivals`, and the one in returns `make drill-returns`.
 package interop

@@ -34,7 +34,9 @@ case "${1:-}" in
 '')
     wants chromium has_browser
     [ "$(uname)" != Linux ] || wants systemd has systemd-analyze
-    if [ "$(uname)" = Linux ]; then # for the manual's shell blocks
+    if [ "$(uname)" = Linux ]; then # for the manual's shell blocks, and drills in network namespaces
+        wants util-linux has unshare
+        wants util-linux has nsenter
         wants iproute2 has ip /usr/sbin/ip /sbin/ip
         wants netcat-openbsd has nc
         for program in curl jq openssl; do
