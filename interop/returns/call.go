@@ -64,6 +64,10 @@ type entry struct {
 	until time.Duration // it cannot expire before; the node has started the TTL at some time after the call was sent
 }
 
+func (e entry) mayHaveExpired(by time.Duration) bool {
+	return e.value != none && by >= e.until-rounding
+}
+
 // effect is what a call has done to an entry.
 type effect uint8
 
@@ -83,6 +87,11 @@ func (c *call) fits(e entry) bool {
 	default:
 		return c.found == (e.value != none)
 	}
+}
+
+// rulesOut reports whether the answer shows that it has not come from this entry, expired or not.
+func (c *call) rulesOut(e entry) bool {
+	return c.failure == "" && !c.fits(e) && (c.found || !e.mayHaveExpired(c.ended))
 }
 
 // met returns an entry that fits the call's answer. likely is its value if the answer only says that there is one.

@@ -147,7 +147,7 @@ func (j *judge) branch(c *call, f *fault) {
 		open = open[1:]
 		paid := j.stories[s]
 
-		if s.held.value != none && c.ended >= s.held.until-rounding {
+		if s.held.mayHaveExpired(c.ended) {
 			expired := s
 			expired.held = entry{}
 			add(expired, paid.with(ttlRanOut))

@@ -230,6 +230,7 @@ func TestTheLastSecondExcusesNothingElse(t *testing.T) {
 		{"back when the cluster has long been whole", "1 write v1 ok; 99.1 write v2 ok; 131 read v1; 132 read v2", "131: last second, 132: back after its end"},
 		{"a collision with a write that was not undone", "1 write v1 ok; 99.1 write v2 ok; 107 read v2; 108 write v3 ok; 121 read absent", "121: lost"},
 		{"a collision that nobody can know of", "1 write v1 ok; 99.1 write v2 ok; 108 write v3 ok; 121 read absent", "121: lost"},
+		{"a collision with a write that has expired", "99.1 acquire v1 10s absent; 110 acquire v2 absent; 121 extend v2 absent", "110: TTL, 121: lost"},
 		{"a collision with a renewal", "1 write v1 ok; 99.1 renew found; 107 read v1; 108 change v2 found; 121 read absent", "121: lost"},
 	})
 }

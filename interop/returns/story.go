@@ -36,7 +36,7 @@ type story struct {
 
 // after returns the story once a call has run in it.
 func (s story) after(c *call) (story, effect) {
-	if s.state == undone && s.hidesWrite && c.failure == "" && !c.fits(s.other) {
+	if s.state == undone && s.hidesWrite && c.rulesOut(s.other) {
 		s.proven = true
 	}
 
