@@ -80,7 +80,8 @@ const (
 // fits reports whether a node with this entry would have given the call's answer.
 func (c *call) fits(e entry) bool {
 	switch {
-	case c.verb == write:
+	case c.verb == write, c.verb == end:
+		// A DEL that counts no key has lost nothing: the session was to end, and later reads show whether it has.
 		return true
 	case c.verb.tellsValue():
 		return c.saw == e.value

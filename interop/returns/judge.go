@@ -148,9 +148,7 @@ func (j *judge) branch(c *call, f *fault) {
 		paid := j.stories[s]
 
 		if s.held.mayHaveExpired(c.ended) {
-			expired := s
-			expired.held = entry{}
-			add(expired, paid.with(ttlRanOut))
+			add(s.expired(), paid.with(ttlRanOut))
 		}
 
 		if s.state == behind && c.ended > f.began {

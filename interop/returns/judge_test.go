@@ -119,6 +119,7 @@ func TestJudgeAcceptsACorrectCache(t *testing.T) {
 	runTrials(t, testFault(), []trial{
 		{"a session", "1 read absent; 2 write v1 ok; 99.5 renew found; 101 read failed; 107 change v2 found; 121 getex v2; 122 end found; 131 read absent", ""},
 		{"a lock", "1 acquire v1 absent; 2 acquire v2 found; 99.9 extend v1 v1; 107 release v2 v1; 121 release v1 v1; 122 acquire v3 absent", ""},
+		{"a logout ends the session whatever it counts", "1 write v1 ok; 2 end absent; 3 read absent", ""},
 		{"calls on an absent key", "1 renew absent; 2 change v1 absent; 3 end absent; 4 read absent", ""},
 	})
 }
@@ -128,7 +129,6 @@ func TestJudgeNoticesEachHarm(t *testing.T) {
 		{"a read misses", "1 write v1 ok; 121 read absent", "121: lost"},
 		{"a renewal misses", "1 write v1 ok; 121 renew absent", "121: lost"},
 		{"a change misses", "1 write v1 ok; 121 change v2 absent", "121: lost"},
-		{"a logout misses", "1 write v1 ok; 121 end absent", "121: lost"},
 		{"without any fault", "1 write v1 ok; 2 read absent", "2: lost"},
 		{"for a moment only", "1 write v1 ok; 107 read absent; 108 read v1", "107: lost"},
 		{"a held lock is gone", "1 acquire v1 absent; 121 extend v1 absent", "121: lost"},
@@ -223,10 +223,11 @@ func TestTheLastSecondExcusesNothingElse(t *testing.T) {
 		{"an even older value", "1 write v1 ok; 2 write v2 ok; 99.1 write v3 ok; 107 read v1", "107: old value"},
 		{"a renewed key", "1 write v1 ok; 99.5 renew found; 107 read absent", "107: lost"},
 		{"a renewal after the takeover", "90 write v1 20s ok; 99.5 renew 20s found; 107 renew 20s found; 121 read absent", "121: lost"},
+		{"an expiry on the old owner alone", "90 write v1 10s ok; 99.5 renew 10s found; 109.6 getex 1h v1; 121 read absent", "121: lost"},
 		{"a change that was seen after the fault", "1 write v1 ok; 99.1 write v2 ok; 107 read v2; 121 read v1", "121: old value"},
 		{"undone twice", "1 write v1 ok; 99.1 write v2 ok; 107 read v1; 121 read v2; 122 read v1", "107: last second, 122: old value"},
 		{"back over a later write", "1 write v1 ok; 99.1 write v2 ok; 107 read v1; 108 write v3 ok; 121 read v2", "107: last second, 121: old value"},
-		{"back over a later logout", "99.1 write v1 ok; 107 end absent; 121 read v1", "107: last second, 121: back after its end"},
+		{"back over a later logout", "99.1 write v1 ok; 107 end absent; 121 read v1", "121: back after its end"},
 		{"back when the cluster has long been whole", "1 write v1 ok; 99.1 write v2 ok; 131 read v1; 132 read v2", "131: last second, 132: back after its end"},
 		{"a collision with a write that was not undone", "1 write v1 ok; 99.1 write v2 ok; 107 read v2; 108 write v3 ok; 121 read absent", "121: lost"},
 		{"a collision that nobody can know of", "1 write v1 ok; 99.1 write v2 ok; 108 write v3 ok; 121 read absent", "121: lost"},

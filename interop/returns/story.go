@@ -64,6 +64,17 @@ func (s story) after(c *call) (story, effect) {
 // withOnly returns the story in which all copies have become e.
 func (s story) withOnly(e entry) story { return story{held: e, waiting: s.waiting} }
 
+// expired returns the story in which the held entry's TTL has run out.
+func (s story) expired() story {
+	// A replica that lacks only renewals has an earlier deadline, so it cannot outlive the owner's entry.
+	if s.state == behind && s.other.value == s.held.value {
+		return s.withOnly(entry{})
+	}
+
+	s.held = entry{}
+	return s
+}
+
 // takenOver returns the story in which the replica that was behind has begun to answer.
 func (s story) takenOver() story {
 	return story{held: s.other, other: s.held, state: undone, hidesWrite: s.hidesWrite, waiting: s.waiting}

@@ -53,6 +53,7 @@ func (w *watch) awaitReplacement(ctx context.Context, machine int) time.Duration
 
 	for other, node := range w.nodes {
 		for other != machine {
+			//lint:ignore SA1019 it is the table by which go-redis itself routes
 			table, err := node.ClusterSlots(ctx).Result()
 			if err == nil && !slices.ContainsFunc(table, owns) {
 				break
