@@ -136,7 +136,7 @@ func (m *memory) bookStanding() {
 
 	// A list that grows leaves garbage.
 	listed, _, _ := m.n.eng.Listed()
-	m.ledger.Set(ledger.Changes, listed*engine.ChangeBytes, max(0, listed-listGranted)*engine.ChangeBytes/4)
+	m.ledger.Set(ledger.Changes, m.n.eng.ListBytes(), max(0, listed-listGranted)*engine.ChangeBytes/4)
 
 	connections := m.n.front.ConnectionBytes()
 	m.ledger.Set(ledger.Connections, connections, aheadOf(connections, crowdBytes))

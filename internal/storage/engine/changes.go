@@ -12,9 +12,9 @@ import (
 )
 
 // The change log tells which keys of a slot clients have changed, and when: writes,
-// deletions (of absent keys too) and new deadlines. Reads, expiry, eviction and entries
-// that arrive from other nodes are no changes. When two nodes have served a slot without
-// knowing of each other, each side's log says which entries of the other are out of date.
+// deletions (of absent keys too) and earlier deadlines. Later ones are listed apart (renewal.go).
+// Reads, expiry, eviction and entries that arrive from other nodes are no changes. When two nodes
+// have served a slot without knowing of each other, each side's log says which entries of the other are out of date.
 //
 // Keys are listed only on request (ListChanges) and in slots with an import window. At all
 // other times a change costs one store: the time of the slot's latest unlisted change.
@@ -51,9 +51,10 @@ type Change struct {
 
 // Changes is the change log of one slot. The zero value says that nothing was changed.
 type Changes struct {
-	Keys     []Change // in no order
-	Unlisted int64    // the latest change that Keys lacks
-	Flushed  int64    // the latest Flush
+	Keys     []Change  // in no order
+	Renewals []Renewal // likewise; a key may be in both
+	Unlisted int64     // the latest change or renewal that those lack
+	Flushed  int64     // the latest Flush
 	// FlushedDBs has the latest FlushDB of each database, in their order. It is immutable, since
 	// most slots share theirs.
 	FlushedDBs []DBFlush
@@ -71,8 +72,15 @@ func (c *Changes) Unlist() {
 	for _, k := range c.Keys {
 		c.Unlisted = max(c.Unlisted, k.At)
 	}
+	for _, r := range c.Renewals {
+		c.Unlisted = max(c.Unlisted, r.At)
+	}
 	c.Keys = nil
+	c.Renewals = nil
 }
+
+// Len is the number of listed changes and renewals.
+func (c *Changes) Len() int { return len(c.Keys) + len(c.Renewals) }
 
 // LastFlush returns the latest flush of one database or of all; 0 if there was none.
 func (c *Changes) LastFlush() int64 {
@@ -119,6 +127,8 @@ type changeLogs struct {
 	until atomic.Uint64 // keys are listed while notes is less
 	keys  atomic.Int64  // listed now
 	notes atomic.Uint64 // changes that were listed, or would have been with more room
+	// renews says that a renewal was listed since TrimChanges has last found the list empty.
+	renews atomic.Bool
 
 	purges purgeLog
 
@@ -168,14 +178,24 @@ func (e *Engine) Listed() (keys, most int64, changes uint64) {
 	return e.logs.keys.Load(), e.listCapacity(), e.logs.notes.Load()
 }
 
-// ListedIn returns how many keys of a slot are listed.
+// ListedIn returns the Len of a slot's Changes.
 func (e *Engine) ListedIn(slot uint16) int64 {
 	s, _ := e.hold(slot)
 	defer s.unlock()
 	if s.log.listed == nil {
 		return 0
 	}
-	return int64(s.log.listed[e.place(slot)].n)
+	changes, renewals := s.log.listed[e.place(slot)].count()
+	return int64(changes + renewals)
+}
+
+// ListBytes returns about how much of the Go heap the list takes.
+func (e *Engine) ListBytes() int64 {
+	if e.logs.renews.Load() {
+		return e.logs.keys.Load() * (ChangeBytes + renewalBytes)
+	}
+
+	return e.logs.keys.Load() * ChangeBytes
 }
 
 func (e *Engine) listCapacity() int64 {
@@ -199,33 +219,58 @@ func (s *shard) logChange(m *mutation) {
 	if e.logs.notes.Load() < MaxCounted {
 		e.logs.notes.Add(1)
 	}
-	c := Change{Fingerprint: fingerprintOf(m.db, m.key), At: e.now()}
+	now := e.now()
+	c := Change{Fingerprint: fingerprintOf(m.db, m.key), At: now}
+	if win := s.slots[i].win; win != nil {
+		c.At = max(now, win.listsFrom)
+	}
+	if m.renewal {
+		s.log.listRenewal(i, Renewal{Fingerprint: c.Fingerprint, At: c.At})
+		return
+	}
 	if m.written {
-		c.Written = s.writtenAt(m, c.At)
+		c.Written = s.writtenAt(m, now)
 		c.Blind = m.blind
 	}
 	s.log.list(i, c)
 }
 
 func (l *changeLog) list(i int, c Change) {
+	place, listed := l.placeFor(i, c.Fingerprint, c.At)
+	if !listed {
+		return
+	}
+
 	set := &l.listed[i]
-	k := listedKey{fingerprint: c.Fingerprint, at: max(stampOf(c.At), 1), written: stampOf(c.Written)}
+	k := &set.places[place]
+	k.at = max(stampOf(c.At), 1)
+	k.written = cmp.Or(stampOf(c.Written), k.written)
 	if c.Blind {
 		k.at |= blindBit
 	}
+
+	// Whatever a renewal would outdate elsewhere, a later change outdates too.
+	if renewed := set.renewedAt(place); renewed != 0 && timeOf(renewed, c.At) <= c.At {
+		set.setRenewed(place, 0)
+	}
+}
+
+// placeFor returns where slot i of the shard lists a key. Without room, it notes an unlisted change instead.
+func (l *changeLog) placeFor(i int, fingerprint uint32, at int64) (place int, listed bool) {
+	set := &l.listed[i]
 	if set.n > 0 {
-		if was := set.place(c.Fingerprint, l.mix); was.at != 0 {
-			k.written = cmp.Or(k.written, was.written)
-			*was = k
-			return
+		if place := set.place(fingerprint, l.mix); set.places[place].at != 0 {
+			return place, true
 		}
 	}
+
 	if !l.roomInList(i) {
-		l.unlisted[i] = max(l.unlisted[i], c.At)
-		return
+		l.unlisted[i] = max(l.unlisted[i], at)
+		return 0, false
 	}
 	l.e.logs.keys.Add(1)
-	set.add(k, l.mix)
+
+	return set.add(listedKey{fingerprint: fingerprint, at: onlyRenewed}, l.mix), true
 }
 
 // lastChange returns what the log knows of a key in slot i of the shard; zero if nothing.
@@ -281,16 +326,19 @@ func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
 		}
 	}
 	set := &s.log.listed[i]
-	if set.n > 0 {
-		c.Keys = make([]Change, 0, set.n)
-	}
-	for _, k := range set.places {
-		if k.at != 0 {
+	changes, renewals := set.count()
+	c.Keys = slices.Grow(c.Keys, changes)
+	c.Renewals = slices.Grow(c.Renewals, renewals)
+	for place, k := range set.places {
+		if k.isChanged() {
 			c.Keys = append(c.Keys, k.change(now))
+		}
+		if stamp := set.renewedAt(place); stamp != 0 {
+			c.Renewals = append(c.Renewals, Renewal{Fingerprint: k.fingerprint, At: timeOf(stamp, now)})
 		}
 	}
 	if take {
-		e.logs.keys.Add(-int64(len(c.Keys)))
+		e.logs.keys.Add(-int64(set.n))
 		s.log.setPurges(i, nil)
 		s.log.unlisted[i], s.log.flushed[i], *set = 0, 0, changeSet{}
 	}
@@ -321,6 +369,13 @@ func (e *Engine) AddChanges(slot uint16, c Changes) {
 			s.log.list(i, k)
 		}
 	}
+	for _, r := range c.Renewals {
+		if now-r.At > maxStampAge {
+			s.log.unlisted[i] = max(s.log.unlisted[i], r.At)
+		} else {
+			s.log.listRenewal(i, r)
+		}
+	}
 }
 
 // TrimChanges makes the changes before a time unlisted, except in slots with an import window.
@@ -328,21 +383,37 @@ func (e *Engine) TrimChanges(before int64) {
 	for slot := uint16(0); slot < Slots && e.logs.keys.Load() > 0; slot++ {
 		e.TrimSlot(slot, before)
 	}
+	if e.logs.keys.Load() == 0 {
+		e.logs.renews.Store(false)
+	}
 }
 
 func (l *changeLog) trim(i int, before int64) {
 	set, now, left := &l.listed[i], l.e.now(), 0
 	for j := range set.places {
-		switch k := &set.places[j]; {
-		case k.at == 0:
-		case timeOf(k.at, now) < before:
-			l.unlisted[i] = max(l.unlisted[i], timeOf(k.at, now))
-			*k = listedKey{}
-		default:
+		renewed := timeOf(set.renewedAt(j), now)
+		if renewed != 0 && renewed < before {
+			l.unlisted[i] = max(l.unlisted[i], renewed)
+			set.setRenewed(j, 0)
+		}
+
+		k := &set.places[j]
+		changed := k.change(now).At
+		if changed < before {
+			l.unlisted[i] = max(l.unlisted[i], changed)
+		}
+
+		switch {
+		case changed != 0 && changed >= before:
 			left++
 			if now-timeOf(k.written, now) > maxStampAge {
 				k.at, k.written = k.at&^blindBit, 0
 			}
+		case set.renewedAt(j) != 0:
+			left++
+			*k = listedKey{fingerprint: k.fingerprint, at: onlyRenewed}
+		default:
+			*k = listedKey{}
 		}
 	}
 	l.e.logs.keys.Add(int64(left - set.n))

@@ -7,6 +7,9 @@ import "slices"
 type changeSet struct {
 	places []listedKey
 	n      int
+	// renewed has for each place the stamp of the key's last renewal, or 0. It is nil until the first,
+	// so it costs nothing where clients renew no TTL.
+	renewed []uint32
 }
 
 // listedKey is the latest change of a key. Its times are stamps; at is 0 in a free place.
@@ -16,7 +19,11 @@ type listedKey struct {
 	written     uint32
 }
 
-const blindBit = 1 << 31
+const (
+	blindBit = 1 << 31
+	// onlyRenewed is the at of a key that is listed for its renewal alone. It has no stamp.
+	onlyRenewed = blindBit
+)
 
 // A stamp is the lowest 31 bits of a time in ms, and never 0 for a time. That is enough for
 // twelve days in each direction; times older than maxStampAge are not kept.
@@ -39,13 +46,19 @@ func timeOf(stamp uint32, now int64) int64 {
 	return now + int64(int32((stamp-uint32(now))<<1)>>1)
 }
 
+// isChanged tells whether the place has a change, and not only a renewal.
+func (k listedKey) isChanged() bool { return k.at&stampMask != 0 }
+
 func (k listedKey) change(now int64) Change {
+	if !k.isChanged() {
+		return Change{}
+	}
 	return Change{Fingerprint: k.fingerprint, Blind: k.at&blindBit != 0, At: timeOf(k.at, now), Written: timeOf(k.written, now)}
 }
 
 // place returns where a fingerprint is, or the free place where it belongs. The set must have places.
 // Fingerprints are the same everywhere, so they are scattered by mix, an odd number of this process.
-func (c *changeSet) place(fingerprint uint32, mix uint64) *listedKey {
+func (c *changeSet) place(fingerprint uint32, mix uint64) int {
 	i := int(uint64(fingerprint) * mix >> 32 * uint64(len(c.places)) >> 32)
 	for c.places[i].at != 0 && c.places[i].fingerprint != fingerprint {
 		i++
@@ -53,7 +66,7 @@ func (c *changeSet) place(fingerprint uint32, mix uint64) *listedKey {
 			i = 0
 		}
 	}
-	return &c.places[i]
+	return i
 }
 
 // get returns the change of a key; that of one which is not listed is zero.
@@ -61,26 +74,67 @@ func (c *changeSet) get(fingerprint uint32, mix uint64) listedKey {
 	if c.n == 0 {
 		return listedKey{}
 	}
-	return *c.place(fingerprint, mix)
+	return c.places[c.place(fingerprint, mix)]
 }
 
-// add lists a key that is not listed yet. A sixth of the places stays free.
-func (c *changeSet) add(k listedKey, mix uint64) {
+// add lists a key that is not listed yet, and returns its place. A sixth of the places stays free.
+func (c *changeSet) add(k listedKey, mix uint64) int {
 	if (c.n+1)*6 > len(c.places)*5 {
 		c.rebuild(c.n, mix)
 	}
-	*c.place(k.fingerprint, mix) = k
+
+	i := c.place(k.fingerprint, mix)
+	c.places[i] = k
 	c.n++
+
+	return i
 }
 
 // rebuild moves the n keys into a table that they fill to two thirds.
 func (c *changeSet) rebuild(n int, mix uint64) {
-	old := c.places
-	c.places, c.n = slices.Grow([]listedKey(nil), n+n/2+4), n
+	old := *c
+	*c = changeSet{places: slices.Grow([]listedKey(nil), n+n/2+4), n: n}
 	c.places = c.places[:cap(c.places)] // the allocator has rounded up
-	for _, k := range old {
+	for from, k := range old.places {
 		if k.at != 0 {
-			*c.place(k.fingerprint, mix) = k
+			to := c.place(k.fingerprint, mix)
+			c.places[to] = k
+			c.setRenewed(to, old.renewedAt(from))
 		}
 	}
+}
+
+func (c *changeSet) renewedAt(place int) (stamp uint32) {
+	if c.renewed == nil {
+		return 0
+	}
+
+	return c.renewed[place]
+}
+
+func (c *changeSet) setRenewed(place int, stamp uint32) {
+	if c.renewed == nil && stamp != 0 {
+		c.renewed = make([]uint32, len(c.places))
+	}
+	if c.renewed != nil {
+		c.renewed[place] = stamp
+	}
+}
+
+// count returns how many keys have a change, and how many a renewal. A key may have both.
+func (c *changeSet) count() (changes, renewals int) {
+	if c.renewed == nil {
+		return c.n, 0
+	}
+
+	for i, k := range c.places {
+		if k.isChanged() {
+			changes++
+		}
+		if c.renewed[i] != 0 {
+			renewals++
+		}
+	}
+
+	return changes, renewals
 }

@@ -46,6 +46,7 @@ func (k EventKind) String() string { return eventNames[k] }
 type Event struct {
 	Kind     EventKind
 	Created  bool // the write has replaced no value, neither here nor at a previous owner
+	Outdates bool // a copy that misses the event has an old value, or lives too long: renewal.go
 	Slot     uint16
 	Deadline int64
 	Key      []byte // the name of the key: package dbkey
@@ -146,5 +147,5 @@ func (f *Feed) push(m *mutation) {
 
 	// During an import, a key that is absent here may have a value elsewhere.
 	isNew := m.effect == created && (f.s.windows == 0 || m.origin == byHandoff)
-	f.events = append(f.events, Event{Kind: m.event, Created: isNew, Slot: m.slot, Deadline: m.deadline, Key: f.keys[from:]})
+	f.events = append(f.events, Event{Kind: m.event, Created: isNew, Outdates: f.s.outdatesCopies(m), Slot: m.slot, Deadline: m.deadline, Key: f.keys[from:]})
 }

@@ -125,6 +125,7 @@ type mutation struct {
 	cause   Cause // for the departure log; 0: none
 	written bool  // a client has stored a value,
 	blind   bool  // without having read any
+	renewal bool  // only the deadline has changed, and is no earlier: renewal.go
 }
 
 // mutation begins the description of a change in a hold.
@@ -201,7 +202,7 @@ func (s *shard) deliver(m *mutation, to audience) {
 		if s.fenced {
 			s.fenceOff(s.e.place(m.slot), m.h)
 		}
-		if s.log.unlisted != nil {
+		if s.log.unlisted != nil && !s.txn.expiring {
 			s.logChange(m)
 		}
 	}

@@ -32,6 +32,7 @@ type Txn struct {
 	edits     bool     // see Edits
 	noTouch   bool     // reads leave recency as it is
 	unaudited bool     // see Unaudited
+	expiring  bool     // see Expiring
 	basis     int64    // when the oldest entry that went into an edit was written; 0: it does not matter
 	author    uint64   // who makes the changes, for the Observer
 	editing   *body    // that has writes without a Commit
@@ -59,6 +60,7 @@ func (t *Txn) Unlock() {
 		t.EndUse()
 		t.edits = false
 		t.basis = 0
+		t.expiring = false
 		if t.span != nil {
 			t.span.release()
 			return
@@ -234,6 +236,7 @@ func (t *Txn) redate(w *write, deadline int64) bool {
 	if l != 0 && t.use.active && !t.noTouch {
 		t.noteRenewal(r)
 	}
+	w.renewal = l != 0 && lastsAsLong(deadline, t.s.deadline(r))
 	if l != 0 && t.s.setDeadline(w, l) {
 		return true
 	}

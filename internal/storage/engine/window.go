@@ -48,6 +48,8 @@ type window struct {
 	barred  []DB     // flushed since it opened
 	purged  []Purge  // since it opened
 	replace bool     // see ReplaceInWindow
+
+	listsFrom int64 // see DivideLog
 }
 
 const minWindowSet = 8
@@ -177,6 +179,20 @@ func (e *Engine) ReplaceInWindow(slot uint16) {
 		st.win.replace = true
 	}
 	s.unlock()
+}
+
+// DivideLog returns a time that divides the listed keys of a slot with an open window: those that clients change
+// from now on get that time or a later one. The previous owner's last changes may be of this very millisecond.
+func (e *Engine) DivideLog(slot uint16) int64 {
+	s, st := e.hold(slot)
+	defer s.unlock()
+
+	next := e.now() + 1
+	if st.win != nil {
+		st.win.listsFrom = next
+	}
+
+	return next
 }
 
 // CloseWindow ends the import window of slot, if one is open.

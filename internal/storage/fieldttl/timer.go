@@ -175,7 +175,7 @@ func (t *Timer) expire(db engine.DB, key []byte) {
 	defer tx.Unlock()
 	tx.Select(db)
 	tx.Unaudited() // a linked cluster has the deadlines too
-	tx.Edits(true)
+	tx.Expiring()
 	if next := exec.ExpireFields(tx, key); next != 0 {
 		t.Schedule(db, key, next)
 	}
