@@ -81,6 +81,7 @@ func (c *copies) open(n *Node) {
 		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, RefillRate: n.transfer.CopyRate, Yields: n.barrier.OpensSlots,
 			Send: c.sendCopies, Post: c.postCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
 		n.barrier.SetSyncer(c.streams)
+		n.barrier.SetCopying(c.streams)
 		if n.o.Replicas > 0 {
 			n.transfer.SetCopies(c.streams)
 		}

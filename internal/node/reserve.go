@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -21,15 +20,6 @@ func (c *copies) holdsCopies(owner handoff.Peer, slot uint16) bool {
 	var room [topology.MaxReplicas]int
 
 	return slices.ContainsFunc(p.view.Successors(room[:0], slot, c.n.o.Replicas), p.isSelf)
-}
-
-// missedByCopies is handoff.RunnerOptions.Missed.
-func (c *copies) missedByCopies(holder uint64, slot uint16) *reconcile.Missed {
-	if c.streams == nil {
-		return nil
-	}
-
-	return c.streams.Missed(holder, slot)
 }
 
 // isSteady is handoff.RunnerOptions.Steady.

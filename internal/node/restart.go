@@ -198,6 +198,8 @@ func (c *copies) flushCopies() {
 	defer cancel()
 	serving, end := context.WithTimeout(ctx, catchUpWait)
 	defer end()
+	c.planCopies(c.n.pub.Load()) // slots may have opened just now
+	c.streams.Settled(serving)
 	c.streams.CaughtUp(serving) // a slow receiver must not keep the slots unserved
 	if !c.streams.Flush(ctx, stop) {
 		c.n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())

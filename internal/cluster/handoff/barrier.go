@@ -93,8 +93,9 @@ type Barrier struct {
 	leftOver map[uint16]leftOver
 	lastLeft *reconcile.History // of the latest of those, for the next to share
 	fading   map[uint16]fading
-	unmerged map[uint16]unmergedSlot // of agreements that count, until their slots are merged
-	stamps   []uint64                // per slot: lastAsk when it was last opened or given up here
+	unmerged map[uint16]unmergedSlot    // of agreements that count, until their slots are merged
+	lags     map[uint16][]reconcile.Lag // of parked branches that have come with some
+	stamps   []uint64                   // per slot: lastAsk when it was last opened or given up here
 	holders  holders
 	scratch  mergeScratch
 
@@ -123,11 +124,12 @@ type Barrier struct {
 	offers       offers
 	lostStandIns []reconcile.Term // see noteLostStandIns
 
-	copies *Copies
-	syncer Syncer                  // nil: copies at a taker are never known to be the latest
-	inSync map[uint16]syncedCopies // of slots with copies: what their process has said of them when it gave the slot up
-	seals  map[uint16]seal         // of slots with copies, or whose copies have taken over
-	agreed map[Peer]*agreement     // those of the last copyHold, and some older ones
+	copies  *Copies
+	copying Copying                 // nil: nobody knows what copies lack
+	syncer  Syncer                  // nil: copies at a taker are never known to be the latest
+	inSync  map[uint16]syncedCopies // of slots with copies: what their process has said of them when it gave the slot up
+	seals   map[uint16]seal         // of slots with copies, or whose copies have taken over
+	agreed  map[Peer]*agreement     // those of the last copyHold, and some older ones
 
 	nextRetiring time.Time            // when kept copies are looked at next
 	lostMember   time.Time            // when a member vanished last
@@ -195,6 +197,7 @@ func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrie
 		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), born: now(), acquaintances: map[Peer]*acquaintance{}},
 		copies:   newCopies(count), inSync: map[uint16]syncedCopies{}, seals: map[uint16]seal{}, agreed: map[Peer]*agreement{},
 		leftOver: map[uint16]leftOver{}, reserved: map[uint16]time.Time{}, backups: map[uint16]backup{},
+		lags: map[uint16][]reconcile.Lag{},
 	}
 }
 

@@ -15,6 +15,8 @@ const (
 	// arrived after inventoryWait, a sixteenth has to do.
 	inventoryKeys = 1 << 19
 	inventoryWait = 10 * time.Second
+	// wordsPerKey is how many words of a reconcile.KeySet are as long as a changed key.
+	wordsPerKey = 3
 )
 
 // Export is the right of one process to take the entries of a slot from another.
@@ -77,12 +79,13 @@ func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 	changes := b.slots.Changed(slot, take)
 	// Copies could not give way without the writes since, and one that was renewed or edited must neither do so nor fade.
 	mayBuildOnCopy := func(c engine.Change) bool { return !c.Blind }
-	if changes.Unlisted >= b.history[slot].Born || slices.ContainsFunc(changes.Keys, mayBuildOnCopy) {
+	if changes.Unlisted >= b.history[slot].Born || len(changes.Renewals) > 0 || slices.ContainsFunc(changes.Keys, mayBuildOnCopy) {
 		b.useSeal(slot)
 	}
 	own := reconcile.Branch{History: b.history[slot].HeldBy(reconcile.Term{Process: b.self.Process(), Ask: b.lastAsk}),
-		Live: p.live || !parked, Stored: p.stored, Roster: b.roster, Entries: b.entries(slot), Changes: changes}
+		Live: p.live || !parked, Stored: p.stored, Roster: b.roster, Entries: b.entries(slot), Changes: changes, Lags: b.lags[slot]}
 	if take {
+		delete(b.lags, slot)
 		delete(b.parked, slot)
 		b.setHistory(slot, nil)
 	}
@@ -140,9 +143,12 @@ func (c *exportedSlot) part(now time.Time, room *int) reconcile.Part {
 	if c.passed {
 		p.Giving, p.Entries, p.Live, p.Remainders = p.Entries > 0, 0, false, nil
 	}
-	need := len(p.Changes.Keys)
+	need := max(len(p.Changes.Keys), len(p.Changes.Renewals)) // a key that is in both counts once
 	for _, r := range p.Remainders {
-		need += len(r.Changed)
+		need += len(r.Changed) + len(r.Only)
+	}
+	for _, l := range p.Lags {
+		need += len(l.Keys.Words) / wordsPerKey
 	}
 	if now.Sub(c.since) > inventoryWait {
 		need *= 16
@@ -155,6 +161,7 @@ func (c *exportedSlot) part(now time.Time, room *int) reconcile.Part {
 	p.Changes.Unlist()
 	p.Gaps = slices.Clone(p.Gaps)
 	p.Remainders = nil
+	p.Lags = withoutKeys(p.Lags)
 	return p
 }
 
@@ -165,7 +172,7 @@ func (b *Barrier) dropEntries(c *exportedSlot) {
 		return
 	}
 	why := NotHandedOver
-	if c.HasCopies() && len(c.Changes.Keys) == 0 {
+	if c.HasCopies() && c.Changes.Len() == 0 {
 		why = Redundant
 	}
 	b.empty(c.Slot, why)

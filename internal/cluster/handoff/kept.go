@@ -29,15 +29,13 @@ func (b *Barrier) retireKept() {
 }
 
 // briefCopies tells a branch of copies what this node knows about them, before it is merged.
-func (b *Barrier) briefCopies(slot uint16, copies *reconcile.Branch, lost []reconcile.Term) {
+func (b *Barrier) briefCopies(slot uint16, copies *reconcile.Branch, all []reconcile.Branch, lost []reconcile.Term) {
 	g, ok := copies.CopiedFrom()
 	if !ok {
 		return
 	}
 
-	if g.Holder.Process == b.self.Process() && b.o.Missed != nil {
-		copies.Missed = b.o.Missed(g.Successor, slot)
-	}
+	copies.Missed = b.missedBy(slot, g, all)
 
 	// In a crash loop, members may name a process that never got this holder's agreement, and so never served.
 	if b.o.KeepCopies && isUnserved(copies) {
@@ -52,5 +50,5 @@ func (b *Barrier) briefCopies(slot uint16, copies *reconcile.Branch, lost []reco
 
 // isUnserved tells whether a branch consists of copies that no client has used yet.
 func isUnserved(b *reconcile.Branch) bool {
-	return b.HasCopies() && !b.Live && !b.Stored && len(b.Terms) == 1 && len(b.Changes.Keys) == 0 && b.Changes.Unlisted == 0
+	return b.HasCopies() && !b.Live && !b.Stored && len(b.Terms) == 1 && b.Changes.Len() == 0 && b.Changes.Unlisted == 0
 }

@@ -121,6 +121,11 @@ func (b *Barrier) NewsOf(slot uint16) (News, bool) {
 			news.Changed = append(news.Changed, c.Fingerprint)
 		}
 	}
+	for _, r := range log.Renewals {
+		if r.At >= loan.At && r.Deadline != 0 {
+			news.Changed = append(news.Changed, r.Fingerprint)
+		}
+	}
 
 	return news, len(news.Changed) > 0 && len(news.Changed) <= maxNews
 }

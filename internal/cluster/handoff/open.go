@@ -72,7 +72,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		// Neither an export from before this node last served the slot, nor mere copies for a
 		// slot that it serves, can be newer than what is here.
 		outdated := r.from.Ask <= b.stamps[p.Slot] && !b.replacedByCopies(&r)
-		if outdated || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && len(p.Changes.Keys) == 0 {
+		if outdated || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && p.Changes.Len() == 0 {
 			if r.legacy && r.from.Ask != 0 {
 				b.slots.Decline(p.Slot, r.from)
 				continue
@@ -223,7 +223,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		}
 	}
 	for i := range branches {
-		b.briefCopies(slot, &branches[i], lost)
+		b.briefCopies(slot, &branches[i], branches, lost)
 	}
 	h, results := reconcile.Merge(now, branches, lost)
 	for i := range results {
@@ -243,6 +243,8 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	h, _ = h.FilesBack(blank.After).Without(b.isConfirmed).Verified(b.roster, now)
 	b.setHistory(slot, &h)
+	delete(b.lags, slot)
+	b.noteMerge(slot, parts, branches, local)
 	if local >= 0 {
 		b.keep(slot, &parts[local], results[local])
 	}
@@ -299,11 +301,14 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 		from = b.adoptBackup(slot, all)
 	}
 	if c, ok := b.exported[slot]; ok {
-		if !inSync {
+		unheard := !inSync && b.isUnheard(slot, &c, all)
+		if unheard {
+			b.unexport(&c)
+		} else if !inSync {
 			from = b.takeBack(&c, all)
 		}
 		delete(b.exported, slot)
-		if !c.legacy {
+		if !c.legacy && !unheard {
 			c.Entries, c.Live, c.Roster = 0, false, b.roster
 			all = append(all, reported{Part: c.Part})
 		}
@@ -342,6 +347,27 @@ func continued(all []reported, i int) bool {
 		}
 	}
 	return false
+}
+
+// isUnheard tells whether the agreement that exported a branch never reached its taker. That one then brings
+// a branch of its own which does not continue it, so it has fetched nothing.
+func (b *Barrier) isUnheard(slot uint16, c *exportedSlot, parts []reported) bool {
+	ofTaker := func(p reported) bool { return p.from.Peer == c.Peer && !p.legacy }
+	continues := func(p reported) bool { return p.Continues(&c.History) }
+	whole := c.Entries > 0 && !c.passed && !c.legacy && b.state(slot) == Exported
+
+	return whole && slices.ContainsFunc(parts, ofTaker) && !slices.ContainsFunc(parts, continues)
+}
+
+// unexport makes an exported branch this node's own again.
+func (b *Barrier) unexport(c *exportedSlot) {
+	b.slots.Export(c.Slot, Export{})
+	b.setHistory(c.Slot, new(c.Disowning(c.Term())))
+	b.slots.AddChanges(c.Slot, c.Changes)
+	b.parked[c.Slot] = parkedSlot{live: c.Live, stored: c.Stored, copies: c.HasCopies(), since: b.now()}
+	if c.Lags != nil {
+		b.lags[c.Slot] = c.Lags
+	}
 }
 
 // takeBack ends the export of a slot that returns to this node. If one of the branches was

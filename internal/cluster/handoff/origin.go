@@ -41,7 +41,8 @@ type Moves interface {
 
 // listedRules are the cases of the merge in which keys go by their fingerprints, or not at all.
 const listedRules reconcile.Rules = 1<<reconcile.RuleUntouched | 1<<reconcile.RuleChanged | 1<<reconcile.RuleLaterWrite |
-	1<<reconcile.RuleCopiesYield | 1<<reconcile.RuleLeftOver | 1<<reconcile.RuleStoppedBefore | 1<<reconcile.RuleAnyTime
+	1<<reconcile.RuleCopiesYield | 1<<reconcile.RuleLeftOver | 1<<reconcile.RuleStoppedBefore | 1<<reconcile.RuleAnyTime |
+	1<<reconcile.RuleRenewed
 
 // isSteady tells whether this node and a process both keep copies through moves and returns.
 func (b *Barrier) isSteady(p Peer) bool { return b.o.Steady != nil && b.o.Steady(p) }
@@ -94,7 +95,8 @@ func (o *Origin) listDifferences(branches []reconcile.Branch, results []reconcil
 	doubtful := slices.ContainsFunc(results, func(r reconcile.Result) bool { return r.Unsure && !r.Drop })
 
 	result := &results[i]
-	o.Unusable = doubtful || result.Unsure || result.Rules&^listedRules != 0
+	missed := branches[i].Missed
+	o.Unusable = doubtful || (missed != nil && missed.Keys.Coarse) || result.Unsure || result.Rules&^listedRules != 0
 	if o.Unusable {
 		return
 	}
@@ -111,8 +113,8 @@ func (o *Origin) listDifferences(branches []reconcile.Branch, results []reconcil
 			o.Doubted = append(o.Doubted, fingerprint)
 		}
 	}
-	if missed := branches[i].Missed; missed != nil {
-		for fingerprint := range missed.Keys {
+	if missed != nil {
+		for _, fingerprint := range missed.Keys.Words {
 			doubt(fingerprint)
 		}
 	}

@@ -126,7 +126,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		Parts: make([]reconcile.Part, 0, held.Len()), RecentPurges: b.slots.RecentPurges(nil)}
 	pull := SetOf(q.Pull)
 	term := b.lastAsk + 1 // those that end here are later than all before
-	var used, exported Set
+	var used, exported, given Set
 	for slot := range SlotsOf(q.Ranges) {
 		if lost, ok := b.holders.replace(slot, q.From, q.Ask, b.cur, b.now()); ok {
 			inventory.Lost = append(inventory.Lost, reconcile.Loss{Slot: slot, Holder: lost})
@@ -140,6 +140,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		if p, ok := b.parked[slot]; ok && b.exportable(p) {
 			b.lastAsk = term
 			c := b.export(slot, q, pull.Has(slot))
+			given.Add(slot)
 			if inherited && b.copies.Reserve(slot) {
 				b.enter(slot, Inherited)
 			}
@@ -151,6 +152,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 			}
 		}
 	}
+	b.attachLags(&given)
 	b.finalSync(q.From, &exported)
 	b.noteGrant(q.From, q.Ranges)
 	b.tellOfFile(inventory)

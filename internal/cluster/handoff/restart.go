@@ -57,6 +57,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 			r.Parts = append(r.Parts, reconcile.Part{Slot: slot, Branch: own})
 		}
 	}
+	b.saveLags(r.Parts)
 	fitIntoFile(r.Parts)
 	return r
 }
@@ -71,11 +72,29 @@ const fileKeys = 1 << 21
 
 // fitIntoFile makes the changes of the slots beyond fileKeys unlisted.
 func fitIntoFile(parts []reconcile.Part) {
-	room := fileKeys
+	records := 0
 	for i := range parts {
-		room -= len(parts[i].Changes.Keys)
+		records += parts[i].Changes.Len()
+	}
+
+	room := fileKeys
+	words := fileKeys
+	for i := range parts {
+		p := &parts[i]
+		if records > fileKeys { // a key may have two
+			p.Changes.Unmark()
+		}
+
+		room -= p.Changes.Len()
 		if room < 0 {
-			parts[i].Changes.Unlist()
+			p.Changes.Unlist()
+		}
+
+		for _, l := range p.Lags {
+			words -= len(l.Keys.Words)
+		}
+		if words < 0 {
+			p.Lags = withoutKeys(p.Lags)
 		}
 	}
 }
@@ -196,6 +215,9 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 		b.setHistory(p.Slot, &h)
 		b.slots.AddChanges(p.Slot, p.Changes)
 		b.parked[p.Slot] = parkedSlot{stored: true, since: b.now()}
+		if p.Lags != nil {
+			b.lags[p.Slot] = p.Lags
+		}
 	}
 }
 

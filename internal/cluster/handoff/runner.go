@@ -43,8 +43,6 @@ type RunnerOptions struct {
 	// HoldsCopies tells whether this node is to keep the copies of a slot, for an owner that claims
 	// reserves; nil: never. It must not block.
 	HoldsCopies func(owner Peer, slot uint16) bool
-	// Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.
-	Missed func(holder uint64, slot uint16) *reconcile.Missed
 	// Steady tells whether there are replicas, and a process has feature.SteadyCopies; nil: never. It must not block.
 	Steady func(Peer) bool
 	// Moves may be nil without HoldsCopies and Steady.

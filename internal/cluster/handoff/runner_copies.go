@@ -64,6 +64,11 @@ func (r *Runner) Alive(p Peer) bool {
 	return r.b.alive(p)
 }
 
+// SetCopying says who knows what the copies of this node's slots lack. It must be called before the first Adopt.
+func (r *Runner) SetCopying(c Copying) {
+	r.With(func(b *Barrier) { b.copying = c })
+}
+
 // SetSyncer says who knows which copies at a taker are the latest. It must be called
 // before the first Adopt.
 func (r *Runner) SetSyncer(s Syncer) {

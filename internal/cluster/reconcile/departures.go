@@ -107,6 +107,14 @@ func (b *Branch) moveChanges(move func(at *int64)) {
 	for i := range c.Keys {
 		move(&c.Keys[i].At)
 	}
+	c.Renewals = slices.Clone(c.Renewals)
+	for i := range c.Renewals {
+		move(&c.Renewals[i].At)
+	}
+	b.Lags = slices.Clone(b.Lags)
+	for i := range b.Lags {
+		move(&b.Lags[i].Since)
+	}
 	for i := range c.FlushedDBs {
 		move(&c.FlushedDBs[i].At)
 	}

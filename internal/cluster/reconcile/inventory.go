@@ -11,9 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// MaxRemainders bounds Part.Remainders.
-const MaxRemainders = 4
-
 // Inventory is what a process tells the next owner of slots, or its own next process.
 type Inventory struct {
 	Now     int64 // the writer's clock, on which all other times are
@@ -37,26 +34,6 @@ type Part struct {
 	Remainders []Remainder
 	Giving     bool // its entries are for another process, which may still be taking them
 	Lent       bool // its holder keeps the entries for which the next has no room
-}
-
-// Remainder names entries of a branch that an earlier holder has not handed over yet. If the slot
-// returns to that holder, it keeps them.
-type Remainder struct {
-	Holder  Term        // in which it gave the slot up
-	Changed []uint32    // prints of the keys that were changed since
-	Flushed []engine.DB // and the databases that were flushed since
-}
-
-// Filter rejects the keys that were changed.
-func (r *Remainder) Filter() Filter {
-	f := Result{Filter: Filter{Changed: make(map[uint32]bool, len(r.Changed))}}
-	for _, fingerprint := range r.Changed {
-		f.Changed[fingerprint] = true
-	}
-	for _, db := range r.Flushed {
-		f.keepOnlyIn(db, new(Branch), never)
-	}
-	return f.Filter
 }
 
 // Loss says that the process which held a slot has vanished.
@@ -112,6 +89,14 @@ func (r *Inventory) Localize(sent, received int64) {
 			late(&p.Changes.Keys[j].At)
 			early(&p.Changes.Keys[j].Written)
 		}
+		for j := range p.Changes.Renewals {
+			late(&p.Changes.Renewals[j].At)
+			early(&p.Changes.Renewals[j].Deadline)
+		}
+		p.Lags = slices.Clone(p.Lags)
+		for j := range p.Lags {
+			early(&p.Lags[j].Since)
+		}
 	}
 	for id, until := range r.Absent {
 		early(&until)
@@ -152,7 +137,7 @@ func (r *Inventory) lastHandover() (at int64) {
 }
 
 // Encode writes the inventory in format 1, which every release reads, and with a Roster appends
-// format 2, and formats 3 to 8 if they have anything to say. Later formats may append to that.
+// format 2, and formats 3 to 9 if they have anything to say. Later formats may append to that.
 func (r *Inventory) Encode() []byte {
 	c := coder{buf: make([]byte, 0, r.usualSize())}
 	c.inventory(r)
@@ -210,6 +195,7 @@ func (c *coder) inventory(r *Inventory) {
 	c.format6(r)
 	c.format7(r)
 	c.format8(r)
+	c.format9(r)
 }
 
 // appendix begins what a later format appends, with its number. It returns false if the writer does not need that
@@ -297,16 +283,11 @@ func (c *coder) part(p *Part) {
 		c.time(&p.Changes.Unlisted)
 	}
 	flushed, remainders := &p.Changes.Flushed, &p.Remainders
-	if !c.reading && p.needsFormat3() {
+	if !c.reading && (p.needsFormat3() || p.needsFormat9()) {
 		flushed, remainders = p.forEarlierReleases()
 	}
 	c.time(flushed)
-	list(c, &p.Changes.Keys, len(c.buf)/6, func(k *engine.Change) {
-		c.fingerprint(&k.Fingerprint)
-		c.flag(&k.Blind)
-		c.time(&k.At)
-		c.time(&k.Written)
-	})
+	c.listedKeys(&p.Changes)
 	list(c, remainders, MaxRemainders, func(r *Remainder) {
 		c.term(&r.Holder)
 		list(c, &r.Changed, len(c.buf)/4, c.fingerprint)

@@ -10,7 +10,7 @@ import (
 // Format 3 has the flushes of single databases. A release without databases reads only what comes
 // before it, and there a flush of database 0 stands as a flush of everything, which to it is the same.
 
-func (r Remainder) partlyFlushed() bool { return len(r.Flushed) > 0 }
+func (r Remainder) partlyFlushed() bool { return len(r.Flushed) > 0 && !r.needsFormat9() }
 
 func (p *Part) needsFormat3() bool {
 	return len(p.Changes.FlushedDBs) > 0 || slices.ContainsFunc(p.Remainders, Remainder.partlyFlushed)
@@ -18,7 +18,8 @@ func (p *Part) needsFormat3() bool {
 
 // forEarlierReleases returns the flush and the remainders of a part as format 1 has them.
 func (p *Part) forEarlierReleases() (*int64, *[]Remainder) {
-	return new(p.Changes.FlushOf(0)), new(slices.DeleteFunc(slices.Clone(p.Remainders), Remainder.partlyFlushed))
+	later := func(r Remainder) bool { return r.partlyFlushed() || r.needsFormat9() }
+	return new(p.Changes.FlushOf(0)), new(slices.DeleteFunc(slices.Clone(p.Remainders), later))
 }
 
 // format3 is a table of lists of flushes, since most slots have the same, and then for each part 0,

@@ -66,7 +66,7 @@ func stable(t *testing.T, b []byte) {
 func TestDamagedInventories(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
-		b := []*Inventory{sample(), sample8()}[r.IntN(2)].Encode()
+		b := []*Inventory{sample(), sample8(), sample9()}[r.IntN(3)].Encode()
 		for range 1 + r.IntN(3) {
 			b[r.IntN(len(b))] = byte(r.Uint32())
 		}
@@ -78,5 +78,6 @@ func FuzzDecode(f *testing.F) {
 	f.Add(sample().Encode())
 	f.Add(sample2().Encode())
 	f.Add(sample8().Encode())
+	f.Add(sample9().Encode())
 	f.Fuzz(stable)
 }

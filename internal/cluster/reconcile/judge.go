@@ -22,6 +22,7 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	}
 	for j := range branches {
 		if other := &branches[j]; j != i && (other.hasChanges() || b.voidedFor(other) != 0) {
+			other = b.unheardOf(other, now)
 			h := horizonOf(now, b, other, covered, &f.Rules)
 			before := f.counted
 			f.against(b.withLaterWrites(other, h.timedAt(1)), other, h)
@@ -98,7 +99,7 @@ func (b *Branch) listsAll() bool {
 }
 
 func (b *Branch) hasChanges() bool {
-	return len(b.Changes.Keys) > 0 || b.Changes.Unlisted != 0 || b.Changes.LastFlush() != 0 || len(b.Changes.Purges) > 0
+	return b.Changes.Len() > 0 || b.Changes.Unlisted != 0 || b.Changes.LastFlush() != 0 || len(b.Changes.Purges) > 0
 }
 
 // against applies the changes of other within a horizon to the entries of b.
@@ -155,10 +156,7 @@ func (f *Result) against(b, other *Branch, h horizon) {
 			f.Rules.add(RuleLaterWrite)
 			continue
 		}
-		if f.Changed == nil {
-			f.Changed = map[uint32]bool{}
-		}
-		f.Changed[c.Fingerprint] = true
+		f.remove(c.Fingerprint)
 		f.Rules.add(RuleChanged)
 	}
 }

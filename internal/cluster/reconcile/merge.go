@@ -80,6 +80,7 @@ const (
 	RuleGivesWay
 	RuleVoided
 	RuleTwinValues
+	RuleRenewed
 	RuleCount
 )
 
@@ -106,6 +107,7 @@ var RuleNames = [RuleCount]string{
 	"entries of a newcomer give way",
 	"entries of a newcomer go for its voided changes",
 	"values that a stand-in took from a linked cluster give way",
+	"an entry gives way to one that was renewed",
 }
 
 // Rules is a set of rules.
@@ -130,6 +132,7 @@ func (r Rules) Has(rule Rule) bool { return r&(1<<rule) != 0 }
 //	nothing                              its entries stay
 //	keys or prefixes in a change log     those keys go, unless clearly written later here
 //	a flush                              all go, or those of its database, but for later writes
+//	renewals                             the entry with the later deadline stays (renewals.go)
 //	unlisted changes, a vanished holder  nobody can tell: they fade, or are withheld (doubt.go)
 //
 // The invariants are:
@@ -157,6 +160,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	for i := range branches {
 		settleDoubt(now, &branches[i], &results[i], branches, results)
 	}
+	preferRenewed(now, branches, results, covered)
 	for i := range branches {
 		redate(i, branches, results)
 	}

@@ -66,6 +66,7 @@ func (b *Branch) Admit(from, host *Roster) (rules Rules) {
 func (b *Branch) forgetChanges(until int64) {
 	c := &b.Changes
 	c.Keys = slices.DeleteFunc(slices.Clone(c.Keys), func(k engine.Change) bool { return k.At <= until })
+	c.Renewals = slices.DeleteFunc(slices.Clone(c.Renewals), func(r engine.Renewal) bool { return r.At <= until })
 	c.Purges = forgetPurges(c.Purges, until)
 	if c.Unlisted <= until {
 		c.Unlisted = 0

@@ -326,5 +326,6 @@ func anyChange(c *engine.Changes, match func(at int64) bool) bool {
 	return c.Unlisted != 0 && match(c.Unlisted) || c.Flushed != 0 && match(c.Flushed) ||
 		slices.ContainsFunc(c.FlushedDBs, func(f engine.DBFlush) bool { return match(f.At) }) ||
 		slices.ContainsFunc(c.Purges, func(p engine.Purge) bool { return match(p.At) }) ||
+		slices.ContainsFunc(c.Renewals, func(r engine.Renewal) bool { return match(r.At) }) ||
 		slices.ContainsFunc(c.Keys, func(k engine.Change) bool { return match(k.At) })
 }

@@ -111,7 +111,9 @@ type Branch struct {
 	OvertakenIn []engine.DBFlush
 	// Linked says that the merging node's cluster may have a twin, whose values are in no change log.
 	Linked bool
-	// Missed is for copies of the merging process's own entries; nil if it cannot tell what they lack.
+	// Lags say what the copies of this branch lack, should they have taken over.
+	Lags []Lag
+	// Missed is that for a branch of copies, once their owner has told the merging node; else nil.
 	Missed *Missed
 }
 

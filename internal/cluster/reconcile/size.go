@@ -7,8 +7,9 @@ func (r *Inventory) usualSize() int {
 	for i := range r.Parts {
 		p := &r.Parts[i]
 		size += 76 + 6*len(p.Handovers) + 20*len(p.Terms) + 60*len(p.Gaps) + 13*len(p.Changes.Keys) + 16*len(p.Voided)
+		size += 14*len(p.Changes.Renewals) + 30*len(p.Lags)
 		for _, rest := range p.Remainders {
-			size += 24 + 4*len(rest.Changed)
+			size += 24 + 4*(len(rest.Changed)+len(rest.Only))
 		}
 	}
 	return size

@@ -1,40 +1,118 @@
 package reconcile
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // When an owner returns, the copies that took its place give way to its entries. But where a client has
-// renewed a copy's TTL or edited it, the owner's entry goes as changed, and the copy is all that is left.
-// It stays if it had all of the owner's changes of that key.
+// renewed a copy's TTL or edited it, the owner's entry is behind, or has expired. So that copy
+// stays if it had all of the owner's changes of its key.
 
 // Missed is what an owner knows of its changes that the holder of a slot's copies never acknowledged.
+// Renewals, expiries and evictions are not among them.
 type Missed struct {
-	Since int64           // from then on it may be any change
-	Keys  map[uint32]bool // the earlier ones, by engine.Fingerprint
+	Since   int64       // from then on it may be any change; 0: there are no further ones
+	Keys    KeySet      // the earlier ones, sorted
+	Flushed []engine.DB // and databases
 }
 
-// yieldCopies lets the copies of a gap go, except for those that clients have changed and that are sound.
-func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
-	missed, exact := b.missedBy(g, branches)
+// Lag is Missed on its way to whoever merges the slot, which need not be the owner.
+type Lag struct {
+	Owner, Holder uint64 // processes
+	Missed
+}
 
-	stays := func(c engine.Change) bool {
-		switch {
-		case c.Blind || c.Written >= g.At:
-			return true
-		case exact:
-			return !missed[c.Fingerprint]
-		default: // kept copies may lack changes, so they only give way to those that are known
-			return c.Written != 0 || (g.kept() && !missed[c.Fingerprint])
+// MissedBy returns what the copies of a gap lack, if b tells that; else nil.
+func (b *Branch) MissedBy(g Gap) *Missed {
+	for i, l := range b.Lags {
+		if l.Owner == g.Holder.Process && l.Holder == g.Successor {
+			return &b.Lags[i].Missed
 		}
 	}
 
+	return nil
+}
+
+// WithLags returns b with the lags of its copies, as many as an inventory takes.
+func (b Branch) WithLags(lags []Lag) Branch {
+	b.Lags = lags[:min(len(lags), maxLags)]
+
+	return b
+}
+
+// FirstChange returns the time of the earliest change or renewal in the log of b; the largest time if there is none.
+func (b *Branch) FirstChange() int64 { return firstChange(&b.Changes, 0) }
+
+// unheardOf returns another branch without the changes that the copies in b are known to have got from it. The birth of b
+// tells nearly the same, but not once the copies have been in a warm file, or count as old as their original by a seal.
+func (b *Branch) unheardOf(owner *Branch, now int64) *Branch {
+	for _, g := range b.Gaps {
+		missed := owner.MissedBy(g)
+		if copied, ok := b.CopiedFrom(); ok && g == copied {
+			missed = b.Missed
+		}
+		if missed == nil || missed.Keys.Coarse || g.Mixed || !g.precedesEntries() || !owner.Covers(g.Holder) {
+			continue
+		}
+
+		since := cmp.Or(missed.Since, never)
+		switch {
+		case b.untimed(now):
+			return owner.withoutHeard(missed, since)
+		case b.Born < g.At-clearlyLater:
+			return owner.withoutHeard(missed, min(since, g.At))
+		}
+	}
+
+	return owner
+}
+
+// withoutHeard returns b without its changes before a time, except for those that its copies have missed.
+func (b *Branch) withoutHeard(missed *Missed, since int64) *Branch {
+	heard := func(c engine.Change) bool { return c.At < since && !missed.Keys.Has(c.Fingerprint) }
+	heardFlush := func(f engine.DBFlush) bool { return f.At < since && !slices.Contains(missed.Flushed, f.DB) }
+
+	unheard := *b
+	log := &unheard.Changes
+	log.Keys = slices.DeleteFunc(slices.Clone(log.Keys), heard)
+	log.FlushedDBs = slices.DeleteFunc(slices.Clone(log.FlushedDBs), heardFlush)
+	if log.Flushed < since { // a flush that was missed makes the keys coarse
+		log.Flushed = 0
+	}
+	if log.Unlisted != 0 && log.Unlisted < since {
+		for _, fingerprint := range missed.Keys.Words {
+			log.Keys = append(log.Keys, engine.Change{Fingerprint: fingerprint, At: log.Unlisted})
+		}
+		log.Unlisted = 0
+	}
+
+	return &unheard
+}
+
+// yieldCopies lets the copies of a gap go, except for those that clients have changed or renewed, and that are sound.
+func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
+	missed, exact := b.missedBy(g, branches)
+
+	// Kept copies may lack changes, so they only give way to those that are known.
+	sound := func(fingerprint uint32) bool { return (exact || g.kept()) && !missed(fingerprint) }
+
 	only := map[uint32]bool{}
+	keep := func(fingerprint uint32) {
+		if f.Only == nil || f.Only[fingerprint] {
+			only[fingerprint] = true
+		}
+	}
 	for _, c := range b.Changes.Keys {
-		if stays(c) && (f.Only == nil || f.Only[c.Fingerprint]) {
-			only[c.Fingerprint] = true
+		if c.Blind || c.Written >= g.At || (c.Written != 0 && !exact) || sound(c.Fingerprint) {
+			keep(c.Fingerprint)
+		}
+	}
+	for _, r := range b.Changes.Renewals {
+		if sound(r.Fingerprint) {
+			keep(r.Fingerprint)
 		}
 	}
 
@@ -42,25 +120,31 @@ func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 	f.Drop = len(only) == 0
 	f.Copies = true
 	f.Rules.add(RuleCopiesYield)
-}
 
-// missedBy returns keys whose changes at their owner the copies of a gap may lack; exact says that there are no others.
-func (b *Branch) missedBy(g Gap, branches []Branch) (keys map[uint32]bool, exact bool) {
-	keys = map[uint32]bool{}
-	since := int64(1)
-	exact = b.Missed != nil && !g.Mixed
-	if exact {
-		since = b.Missed.Since
-		for fingerprint := range b.Missed.Keys {
-			keys[fingerprint] = true
+	if b.Missed != nil {
+		for _, db := range b.Missed.Flushed {
+			f.keepOnlyIn(db, b, g.At)
+			f.Rules.add(RuleFlushedDB)
 		}
 	}
+}
 
+// missedBy tells which changes at their owner the copies of a gap may lack; exact says that there are no others.
+func (b *Branch) missedBy(g Gap, branches []Branch) (missed func(fingerprint uint32) bool, exact bool) {
+	var unsent KeySet
+	since := int64(1)
+	if b.Missed != nil {
+		unsent = b.Missed.Keys
+		since = cmp.Or(b.Missed.Since, never)
+		exact = !g.Mixed
+	}
+
+	later := map[uint32]bool{}
 	for i := range branches {
 		owner := &branches[i]
 		stop := owner.stop()
 		waited := stop != nil && stop.Quiet && stop.Process == g.Holder.Process // for its copies, before it saved
-		if !owner.Covers(g.Holder) || waited {
+		if !owner.Covers(g.Holder) || (waited && b.Missed == nil) {
 			continue
 		}
 
@@ -68,12 +152,12 @@ func (b *Branch) missedBy(g Gap, branches []Branch) (keys map[uint32]bool, exact
 		exact = exact && max(log.Unlisted, log.LastFlush(), log.LastPurge()) < since
 		for _, c := range log.Keys {
 			if c.At >= since {
-				keys[c.Fingerprint] = true
+				later[c.Fingerprint] = true
 			}
 		}
 	}
 
-	return keys, exact
+	return func(fingerprint uint32) bool { return later[fingerprint] || unsent.Has(fingerprint) }, exact
 }
 
 // CopiedFrom returns the gap by which copies took the place of their owner; false unless there is exactly one.

@@ -139,6 +139,7 @@ func (t *target) heartbeat(now int64) {
 	held := t.slots[copyFills].Or(t.slots.between(copyInSync, copyRefused))
 	t.mu.Unlock()
 
+	t.s.missed.prune(now)
 	t.window.shrink()
 	t.refill.wanted.shrink()
 	t.heat.wanted.shrink()

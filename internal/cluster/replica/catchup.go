@@ -21,3 +21,36 @@ func (t *target) caughtUp(goal uint64) bool {
 	defer t.mu.Unlock()
 	return t.queue.acked >= goal && !t.overflow.pending() && t.behind.Empty()
 }
+
+// Settled waits until the reserves of all receivers have become ordinary copies; false if ctx is done before.
+// Until then they lack changes that are in no queue.
+func (s *Streams) Settled(ctx context.Context) bool {
+	return s.feeds.Load() == nil || s.await(ctx, func(goals map[*target]uint64) bool {
+		for t := range goals {
+			if t.ctx.Err() == nil && t.hasReserve() {
+				return false
+			}
+		}
+
+		return true
+	})
+}
+
+func (t *target) hasReserve() bool {
+	t.mu.Lock()
+	claimed := !t.unsettled.Empty()
+	unopened := t.slots.between(copyRefused, copyFills)
+	t.mu.Unlock()
+
+	if claimed || t.s.o.Origins == nil {
+		return claimed
+	}
+
+	for slot := range unopened.All() {
+		if o := t.s.o.Origins.OriginOf(slot); o.KeptBy(t.peer) {
+			return true
+		}
+	}
+
+	return false
+}

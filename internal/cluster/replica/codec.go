@@ -37,7 +37,7 @@ const (
 	recordSettle = 'O' // the slot has only these keys, and its reserve becomes ordinary copies
 
 	// Only to a receiver with feature.SteadyCopies.
-	recordOutdated = 'Z' // a slot with outdatedKeys, which go: overflow.go
+	recordOutdated = 'Z' // a slot with a reconcile.KeySet of keys that go: overflow.go
 	recordOffers   = 'V' // in the place of a recordList: offers.go
 	recordAged     = 'T' // slots of two bytes each, of which lists name only the keys that were used lately
 	recordRank     = 'J' // a slot with the new kind of its copies

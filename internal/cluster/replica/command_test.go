@@ -111,7 +111,7 @@ func FuzzPackedBatch(f *testing.F) {
 			parseProof(r.value)
 			if r.kind == recordOutdated {
 				keys := parseOutdated(&r)
-				keys.has(1)
+				keys.Has(1)
 			}
 		})
 		if describe(&again) != describe(&b) {

@@ -1,24 +1,28 @@
 package replica
 
 import (
-	"maps"
+	"iter"
 	"slices"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // While this node is frozen or cut off, its copies take over, and clients renew their TTLs. Afterwards such a copy may
 // stay only if it had every change of its key. Nobody but this node can tell, so when a receiver's copies of
-// a slot end, it remembers the changes that were never acknowledged.
+// a slot end, it remembers the changes that were never acknowledged, also those that an overflow has left out.
 
 const (
 	// feedLag is for how many ms a change may be in the engine's feed before it reaches a queue.
 	feedLag = 1000
-	// maxEnded and maxMissedKeys bound what is remembered. Of further slots nothing is known.
-	maxEnded      = 2 * engine.Slots
-	maxMissedKeys = 2 * maxQueue
+	// maxEnded bounds what is remembered. Of further slots nothing is known.
+	maxEnded = 2 * engine.Slots
+	// Keys are worth a walk over what is remembered once they take heavyBytes, and then once in pruneEvery ms.
+	heavyBytes = 256 << 10
+	pruneEvery = 60_000
 )
 
 // holding names the copies of a slot at one process.
@@ -29,32 +33,69 @@ type holding struct {
 
 // missedChanges has what the copies lack that have ended. Its lock comes after all others.
 type missedChanges struct {
-	mu     sync.Mutex
-	ended  map[holding]reconcile.Missed
-	keys   int   // in all of those
-	pruned int64 // ms
+	mu      sync.Mutex
+	ended   map[holding]*endedCopies
+	holders map[uint64]int // how many of those each process has
+	bytes   int64          // of their keys
+	pruned  int64          // ms
 }
 
-// end notes that copies get no more changes from now on.
-func (m *missedChanges) end(h holding, now int64) {
+type endedCopies struct {
+	reconcile.Missed
+	at     int64 // ms
+	merged bool  // from then on, the change log knows more than the feed: see Merged
+}
+
+// end notes that copies get no more changes. since is reconcile.Missed.Since.
+func (m *missedChanges) end(h holding, since, now int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	// Most copies end because slots move in good order, and nobody ever asks about those.
 	if len(m.ended) >= maxEnded/2 && now-m.pruned > feedLag {
-		m.pruned = now
-		for old, missed := range m.ended {
-			if now-missed.Since > reconcile.FadeFor.Milliseconds() {
-				m.forgetLocked(old)
-			}
-		}
+		m.pruneLocked(now, reconcile.FadeFor.Milliseconds())
 	}
 
 	if m.ended == nil {
-		m.ended = map[holding]reconcile.Missed{}
+		m.ended = map[holding]*endedCopies{}
+		m.holders = map[uint64]int{}
 	}
-	if _, known := m.ended[h]; !known && len(m.ended) < maxEnded {
-		m.ended[h] = reconcile.Missed{Since: now - feedLag}
+	if m.ended[h] == nil && len(m.ended) < maxEnded {
+		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since}, at: now}
+		m.holders[h.process]++
+	}
+}
+
+// ofSlot yields the copies of a slot that have ended. mu is held meanwhile.
+func (m *missedChanges) ofSlot(slot uint16) iter.Seq[*endedCopies] {
+	return func(yield func(*endedCopies) bool) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+
+		for process := range m.holders {
+			if missed := m.ended[holding{process, slot}]; missed != nil && !yield(missed) {
+				return
+			}
+		}
+	}
+}
+
+// prune gives back the memory of an overflow whose receiver is not expected to turn up any more.
+func (m *missedChanges) prune(now int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if m.bytes >= heavyBytes && now-m.pruned > pruneEvery {
+		m.pruneLocked(now, reconcile.KeptFor)
+	}
+}
+
+func (m *missedChanges) pruneLocked(now, age int64) {
+	m.pruned = now
+	for h, missed := range m.ended {
+		if now-missed.at > age {
+			m.forgetLocked(h)
+		}
 	}
 }
 
@@ -67,34 +108,94 @@ func (m *missedChanges) forget(h holding) {
 }
 
 func (m *missedChanges) forgetLocked(h holding) {
-	m.keys -= len(m.ended[h].Keys)
+	missed := m.ended[h]
+	if missed == nil {
+		return
+	}
+
+	m.bytes -= int64(missed.Keys.Bytes())
 	delete(m.ended, h)
+
+	m.holders[h.process]--
+	if m.holders[h.process] == 0 {
+		delete(m.holders, h.process)
+	}
 }
 
-// add notes changes that a process will not get, as far as its copies of their slots have ended.
-func (m *missedChanges) add(process uint64, changes ...change) {
+// add notes a change that a receiver will not get, if its copies of that slot have ended.
+func (m *missedChanges) add(t *target, c *change) {
+	if !c.outdates() {
+		return
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	for _, c := range changes {
-		h := holding{process, c.slot}
-		missed, ended := m.ended[h]
-		if !ended || !c.outdates() || c.at > missed.Since+2*feedLag { // the change log has the later ones
-			continue
-		}
-		if c.kind == recordClear || m.keys >= maxMissedKeys {
-			m.forgetLocked(h)
-			continue
-		}
-
-		if missed.Keys == nil {
-			missed.Keys = map[uint32]bool{}
-			m.ended[h] = missed
-		}
-		m.keys -= len(missed.Keys)
-		missed.Keys[engine.Fingerprint(c.key)] = true
-		m.keys += len(missed.Keys)
+	missed := m.ended[t.holding(c.slot)]
+	if missed == nil || c.at > missed.at+feedLag || missed.merged { // the change log has the later ones
+		return
 	}
+
+	before := missed.Keys.Bytes()
+	switch db, _ := dbkey.Split(c.key); {
+	case c.kind == recordSet:
+		missed.Keys.Add(engine.Fingerprint(c.key), m.bytes < t.s.mostOutdatedBytes())
+	case !dbkey.IsWhole(c.key):
+		missed.Keys = reconcile.AllKeys()
+	case !slices.Contains(missed.Flushed, db):
+		missed.Flushed = append(missed.Flushed, db)
+	}
+	m.bytes += int64(missed.Keys.Bytes() - before)
+}
+
+// addOverflow notes the changes of a slot that had no room in the queue. t.mu is held.
+func (m *missedChanges) addOverflow(t *target, slot uint16) {
+	for _, keys := range [...]*outdatedKeys{t.overflow.keys[slot], t.overflow.sent[slot]} {
+		if keys != nil {
+			m.addKeys(t.holding(slot), keys.changed, t.s.mostOutdatedBytes())
+		}
+	}
+}
+
+func (m *missedChanges) addKeys(h holding, keys reconcile.KeySet, mostBytes int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	missed := m.ended[h]
+	if missed == nil {
+		return
+	}
+
+	before := missed.Keys.Bytes()
+	if keys.Coarse && m.bytes >= mostBytes {
+		missed.Keys = reconcile.AllKeys()
+	} else {
+		missed.Keys.AddAll(keys, m.bytes < mostBytes)
+	}
+	m.bytes += int64(missed.Keys.Bytes() - before)
+}
+
+// addQueue notes the changes that a receiver has not acknowledged. t.mu is held.
+func (m *missedChanges) addQueue(t *target) {
+	for c := range t.queue.from(t.queue.acked) {
+		m.add(t, &c)
+	}
+}
+
+// addLags appends what is known of some slots to their lags, which then lack only their Owner.
+func (m *missedChanges) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for h, missed := range m.ended {
+		if slots.Has(h.slot) {
+			lags[h.slot] = append(lags[h.slot], reconcile.Lag{Holder: h.process, Missed: missed.clone()})
+		}
+	}
+}
+
+func (m *endedCopies) clone() reconcile.Missed {
+	return reconcile.Missed{Since: m.Since, Keys: m.Keys.Clone(), Flushed: slices.Clone(m.Flushed)}
 }
 
 // outdates tells whether copies that lack c have an old value.
@@ -107,23 +208,31 @@ func (t *target) holding(slot uint16) holding { return holding{t.peer.Process(),
 // noteState follows the state of a slot. mu is held.
 func (t *target) noteState(slot uint16, from, to slotCopy) {
 	switch {
-	case from >= copyFills && to < copyFills && !t.overflow.slots.Has(slot): // else nobody knows what they lack
-		t.s.missed.end(t.holding(slot), t.s.eng.Now())
+	case from >= copyFills && to < copyFills:
+		now := t.s.eng.Now()
+		t.s.missed.end(t.holding(slot), t.unqueuedSince(slot, from, now-feedLag), now)
+		t.s.missed.addOverflow(t, slot)
 		t.ending = true
 	case from < copyFills && to >= copyFills:
 		t.s.missed.forget(t.holding(slot))
 	}
 }
 
-// noteMissed has to follow the end of any copies before changes leave the queue. mu is held.
-func (t *target) noteMissed() {
-	if !t.ending {
-		return
+// unqueuedSince is reconcile.Missed.Since, which as a rule is usual. But a reserve keeps its older values
+// until the refill has compared them. mu is held.
+func (t *target) unqueuedSince(slot uint16, state slotCopy, usual int64) int64 {
+	if state == copyMends && t.unsettled.Has(slot) {
+		return 1
 	}
 
-	t.ending = false
-	for c := range t.queue.from(t.queue.acked) {
-		t.s.missed.add(t.peer.Process(), c)
+	return usual
+}
+
+// noteMissed has to follow the end of any copies before changes leave the queue. mu is held.
+func (t *target) noteMissed() {
+	if t.ending {
+		t.ending = false
+		t.s.missed.addQueue(t)
 	}
 }
 
@@ -142,6 +251,7 @@ func (t *target) abandon() {
 // Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.
 // It is for a process whose copies have taken over, so they have ended if this node has not noticed yet.
 func (s *Streams) Missed(process uint64, slot uint16) *reconcile.Missed {
+	s.drainSlot(slot)
 	targets := s.all()
 	if i := slices.IndexFunc(targets, func(t *target) bool { return t.peer.Process() == process }); i >= 0 {
 		targets[i].noteTakeover(slot)
@@ -150,17 +260,46 @@ func (s *Streams) Missed(process uint64, slot uint16) *reconcile.Missed {
 	s.missed.mu.Lock()
 	defer s.missed.mu.Unlock()
 
-	missed, known := s.missed.ended[holding{process, slot}]
-	if !known {
+	missed := s.missed.ended[holding{process, slot}]
+	if missed == nil {
 		return nil
 	}
-	missed.Keys = maps.Clone(missed.Keys)
 
-	return &missed
+	return new(missed.clone())
 }
 
-// noteTakeover follows the news that the receiver has served a slot. It has taken this node for dead, which ends
-// its copies of all slots.
+// Merged says that a slot is about to be merged with other branches, whose first change was made at a time. Copies
+// that have ended lack those changes too. But an entry that the merge removes or brings need not differ from its copy.
+// replaced says that the others have served the slot in this node's place, which has ended all of its copies.
+func (s *Streams) Merged(slot uint16, first int64, replaced bool) {
+	concerned := replaced
+	for range s.missed.ofSlot(slot) {
+		concerned = true
+	}
+	if !concerned {
+		return
+	}
+
+	s.drainSlot(slot)
+	for _, t := range s.all() {
+		if replaced {
+			t.noteTakeover(slot)
+			continue
+		}
+
+		t.mu.Lock()
+		t.noteMissed()
+		t.mu.Unlock()
+	}
+
+	for missed := range s.missed.ofSlot(slot) {
+		missed.Since = min(missed.Since, first)
+		missed.merged = true
+	}
+}
+
+// noteTakeover follows the news that another node has served a slot. The receiver has taken this node for dead,
+// which ends its copies of all slots.
 func (t *target) noteTakeover(slot uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -169,4 +308,41 @@ func (t *target) noteTakeover(slot uint16) {
 		t.slots[copyFills].Each(t.resyncLocked)
 	}
 	t.noteMissed()
+}
+
+// Lags is Missed for all holders of slots that this node has ceased to serve, and that another process will merge.
+// Nobody knows yet whether their copies have taken over, so it ends none.
+func (s *Streams) Lags(slots *handoff.Set) map[uint16][]reconcile.Lag {
+	// While mu is held the plan stays, so every change up to now finds its queue.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.drainAll()
+
+	lags := map[uint16][]reconcile.Lag{}
+	unheard := s.closed && !s.final.Load() // of changes since the feeds have ended
+	for _, t := range s.targets {
+		if !unheard {
+			t.addLags(lags, slots)
+		}
+	}
+	s.missed.addLags(lags, slots)
+
+	return lags
+}
+
+// addLags is for the copies that are still being fed.
+func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.noteMissed()
+
+	var fed missedChanges
+	now := t.s.eng.Now()
+	for slot := range t.slots[copyFills].And(*slots).All() {
+		fed.end(t.holding(slot), t.unqueuedSince(slot, t.slots.of(slot), 0), now)
+		fed.addOverflow(t, slot)
+	}
+
+	fed.addQueue(t)
+	fed.addLags(lags, slots)
 }

@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"encoding/binary"
+	"maps"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -36,7 +39,7 @@ const (
 type overflow struct {
 	keys  map[uint16]*outdatedKeys // that have yet to be sent
 	turn  []uint16                 // their slots, the oldest first
-	sent  []uint16                 // slots whose keys are in the Batch that is under way
+	sent  map[uint16]*outdatedKeys // in the Batch that is under way
 	slots handoff.Set              // with any change that was left out, until they are refilled
 
 	// For the lag, until all keys have been acknowledged:
@@ -44,12 +47,18 @@ type overflow struct {
 	since   int64 // ms
 }
 
+// outdatedKeys are the keys of one slot that the receiver has to remove. Should it take over before that,
+// only copies of the changed ones are wrong: missed.go.
+type outdatedKeys struct{ changed, sameValue reconcile.KeySet }
+
+func (k *outdatedKeys) bytes() int64 { return int64(k.changed.Bytes() + k.sameValue.Bytes()) }
+
 // pending tells whether the receiver may have old values that the queue does not name.
 func (o *overflow) pending() bool { return len(o.turn)+len(o.sent) > 0 }
 
 // pendingSlots returns where it may have them.
 func (o *overflow) pendingSlots() (slots handoff.Set) {
-	for _, slot := range slices.Concat(o.turn, o.sent) {
+	for _, slot := range slices.AppendSeq(slices.Clip(o.turn), maps.Keys(o.sent)) {
 		slots.Add(slot)
 	}
 
@@ -79,7 +88,7 @@ func (t *target) leaveOut(c *change) {
 	// A receiver of an earlier release can only be told to drop the whole slot.
 	if !t.steady.Load() || c.kind != recordSet {
 		t.resyncLocked(c.slot)
-		t.s.missed.add(t.peer.Process(), *c)
+		t.s.missed.add(t, c)
 		return
 	}
 
@@ -105,6 +114,7 @@ func (t *target) noteOutdated(c *change) {
 	o := &t.overflow
 	if !o.pending() {
 		o.keys = map[uint16]*outdatedKeys{}
+		o.sent = map[uint16]*outdatedKeys{}
 		o.since = c.at
 	}
 	o.changes++
@@ -116,10 +126,20 @@ func (t *target) noteOutdated(c *change) {
 		o.turn = append(o.turn, c.slot)
 	}
 
-	most := min(max(t.s.eng.Ceiling()/outdatedPart, minOutdatedBytes), maxOutdatedBytes)
-	if grown := keys.add(engine.Fingerprint(c.key), t.s.outdatedBytes.Load() < most); grown > 0 {
+	set := &keys.changed
+	if c.sameValue {
+		set = &keys.sameValue
+	}
+
+	before := set.Bytes()
+	set.Add(engine.Fingerprint(c.key), t.s.outdatedBytes.Load() < t.s.mostOutdatedBytes())
+	if grown := set.Bytes() - before; grown > 0 {
 		t.s.outdatedBytes.Add(int64(grown))
 	}
+}
+
+func (s *Streams) mostOutdatedBytes() int64 {
+	return min(max(s.eng.Ceiling()/outdatedPart, minOutdatedBytes), maxOutdatedBytes)
 }
 
 // takeOutdated returns the keys of the slot whose turn it is; nil if there is none. mu is held.
@@ -132,9 +152,18 @@ func (t *target) takeOutdated() (slot uint16, keys *outdatedKeys) {
 	slot = o.turn[0]
 	keys = o.keys[slot]
 	o.turn = o.turn[1:]
-	o.sent = append(o.sent, slot)
 	delete(o.keys, slot)
-	t.s.outdatedBytes.Add(-int64(cap(keys.words) * fingerprintBytes))
+	t.s.outdatedBytes.Add(-keys.bytes())
+
+	// From here on the sets are only read, also without the lock.
+	keys.changed.Sort()
+	keys.sameValue.Sort()
+	sent := keys
+	if earlier := o.sent[slot]; earlier != nil {
+		sent = &outdatedKeys{changed: earlier.changed.Clone()}
+		sent.changed.AddAll(keys.changed, true)
+	}
+	o.sent[slot] = sent
 
 	return slot, keys
 }
@@ -160,36 +189,40 @@ func (t *target) addOutdated(w *writer) {
 		}
 
 		// A reserve may have entries that exist nowhere else yet, and a bitmap would hit some of them.
-		if keys.coarse && t.claims.slots.Has(slot) && t.s.o.Origins.Importing(slot) {
+		coarse := keys.changed.Coarse || keys.sameValue.Coarse
+		if coarse && t.claims.slots.Has(slot) && t.s.o.Origins.Importing(slot) {
 			t.s.o.Origins.ForgetOrigin(slot, t.peer)
 			t.resync(slot)
 			continue
 		}
 
-		w.outdated(slot, keys)
-		walk += max(t.s.eng.SlotStats(slot).Keys, outdatedWalk/MaxRecords)
+		for _, set := range [...]*reconcile.KeySet{&keys.changed, &keys.sameValue} {
+			if len(set.Words) > 0 {
+				w.outdated(slot, set)
+				walk += max(t.s.eng.SlotStats(slot).Keys, outdatedWalk/MaxRecords)
+			}
+		}
 	}
 }
 
 // outdated adds a recordOutdated.
-func (w *writer) outdated(slot uint16, keys *outdatedKeys) {
-	keys.sort()
+func (w *writer) outdated(slot uint16, keys *reconcile.KeySet) {
 	for name, c := range w.t.paged.bySlot[slot] {
-		if keys.has(engine.Fingerprint([]byte(name))) {
+		if keys.Has(engine.Fingerprint([]byte(name))) {
 			w.t.paged.forget(c)
 		}
 	}
 
 	form := int64(outdatedList)
-	if keys.coarse {
+	if keys.Coarse {
 		form = outdatedBitmap
 	}
-	w.b.add(recordOutdated, slot, form, appendFingerprints(nil, keys.words))
+	w.b.add(recordOutdated, slot, form, appendFingerprints(nil, keys.Words))
 }
 
 // acknowledge follows the answer to a Batch.
 func (o *overflow) acknowledge() {
-	o.sent = nil
+	clear(o.sent)
 	if o.keys != nil && !o.pending() {
 		*o = overflow{slots: o.slots}
 	}
@@ -208,6 +241,27 @@ func (t *target) forgetOverflow() {
 func (v *Receiver) removeOutdated(r *record) {
 	keys := parseOutdated(r)
 	v.eng.RemoveIf(r.slot, handoff.Redundant.Cause(), func(_ engine.DB, _ []byte, fingerprint uint32) bool {
-		return keys.has(fingerprint)
+		return keys.Has(fingerprint)
 	})
+}
+
+func appendFingerprints(data []byte, fingerprints []uint32) []byte {
+	for _, fingerprint := range fingerprints {
+		data = binary.BigEndian.AppendUint32(data, fingerprint)
+	}
+
+	return data
+}
+
+// parseOutdated reads a recordOutdated.
+func parseOutdated(r *record) reconcile.KeySet {
+	keys := reconcile.KeySet{Words: make([]uint32, 0, len(r.key)/fingerprintBytes)}
+	for word := range slices.Chunk(r.key, fingerprintBytes) {
+		keys.Words = append(keys.Words, binary.BigEndian.Uint32(word))
+	}
+
+	keys.Coarse = r.ttl == outdatedBitmap && len(keys.Words) > 0
+	keys.Sort()
+
+	return keys
 }

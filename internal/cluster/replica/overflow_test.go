@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 const jobSlots = 500
@@ -101,7 +103,7 @@ func TestOverflowWithoutMemoryForFingerprintsLeavesNoOldValue(t *testing.T) {
 		defer s.close()
 		s.streams.outdatedBytes.Add(minOutdatedBytes) // as if other receivers had taken it
 		s.overflow()
-		if more := s.streams.outdatedBytes.Load() - minOutdatedBytes; more > jobSlots*minOutdated*fingerprintBytes {
+		if more := s.streams.outdatedBytes.Load() - minOutdatedBytes; more > jobSlots*reconcile.MinKeySet*fingerprintBytes {
 			t.Errorf("fingerprints take %d bytes beyond their bound", more)
 		}
 
@@ -162,20 +164,21 @@ func TestHotKeysOverflowedTheQueue(t *testing.T) {
 func TestOutdatedKeysNeverNameTooFew(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
-		var keys outdatedKeys
+		var keys reconcile.KeySet
 		all := make([]uint32, 1+r.IntN(300))
 		growing := r.IntN(400)
 		for i := range all {
 			all[i] = r.Uint32() >> r.IntN(32)
-			keys.add(all[i], i < growing)
+			keys.Add(all[i], i < growing)
 		}
 
 		w := writer{t: new(target), b: new(Batch)}
+		keys.Sort()
 		w.outdated(0, &keys)
 		w.b.each(func(r record) { keys = parseOutdated(&r) })
 
 		for _, fingerprint := range all {
-			if !keys.has(fingerprint) || (keys.coarse && growing >= len(all)) {
+			if !keys.Has(fingerprint) || (keys.Coarse && growing >= len(all)) {
 				t.Fatalf("%x of %d keys, with memory for %d: %+v", fingerprint, len(all), growing, keys)
 			}
 		}

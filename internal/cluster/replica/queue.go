@@ -19,8 +19,8 @@ const (
 // change is a key that has changed, or what happened to a slot.
 type change struct {
 	kind      byte // recordSet: look at the key
-	sameValue bool // only its deadline has changed, or it was evicted
-	renewal   bool // the former
+	sameValue bool // a copy that lacks it may stay: see engine.Event.Outdates
+	renewal   bool // only its deadline has changed
 	created   bool // see engine.Event
 	slot      uint16
 	at        int64

@@ -94,7 +94,7 @@ func (t *target) push(c *change) {
 	defer t.mu.Unlock()
 
 	if !t.slots[copyFills].Has(c.slot) {
-		t.s.missed.add(t.peer.Process(), *c)
+		t.s.missed.add(t, c)
 	}
 	if !t.slots[copyOpening].Has(c.slot) {
 		return

@@ -62,7 +62,7 @@ func (w *Window) fromBackup(gone func(handoff.Peer) bool) *Window {
 		return nil
 	}
 
-	next := &Window{t: w.t, slot: w.slot, gen: w.gen, opened: w.opened, sieve: w.sieve}
+	next := &Window{t: w.t, slot: w.slot, gen: w.gen, opened: w.opened, listsFrom: w.listsFrom, sieve: w.sieve}
 	next.Import = handoff.Import{From: w.Backup, Remainders: w.Remainders}
 	next.shared.Store(w.shared.Load())
 

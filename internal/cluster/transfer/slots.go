@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -24,18 +23,24 @@ func (t *Transfer) reject(slot uint16, key []byte, why handoff.Reason) {
 }
 
 // Serving implements Slots, as do the methods below.
-func (t *Transfer) Serving(slot uint16) bool                      { return t.eng.Serving(slot) }
-func (t *Transfer) Full() bool                                    { return t.eng.Full() }
-func (t *Transfer) Evicts() bool                                  { return t.eng.Evicts() }
-func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
-func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
-func (t *Transfer) Withhold(slot uint16, since int64)             { t.eng.Withhold(slot, since) }
-func (t *Transfer) Doubt(slot uint16, before int64)               { t.eng.Doubt(slot, before) }
-func (t *Transfer) TrimChanges(slot uint16, before int64)         { t.eng.TrimSlot(slot, before) }
-func (t *Transfer) SetLent(slot uint16, on bool)                  { t.eng.SetLent(slot, on) }
-func (t *Transfer) Keys(slot uint16) int64                        { return t.eng.SlotStats(slot).Keys }
-func (t *Transfer) Changed(slot uint16, take bool) engine.Changes { return t.eng.Changes(slot, take) }
-func (t *Transfer) AddChanges(slot uint16, c engine.Changes)      { t.eng.AddChanges(slot, c) }
+func (t *Transfer) Serving(slot uint16) bool                 { return t.eng.Serving(slot) }
+func (t *Transfer) Full() bool                               { return t.eng.Full() }
+func (t *Transfer) Evicts() bool                             { return t.eng.Evicts() }
+func (t *Transfer) SetServing(slot uint16, on bool)          { t.eng.SetServing(slot, on) }
+func (t *Transfer) SetReplica(slot uint16, on bool)          { t.eng.SetReplica(slot, on) }
+func (t *Transfer) Withhold(slot uint16, since int64)        { t.eng.Withhold(slot, since) }
+func (t *Transfer) Doubt(slot uint16, before int64)          { t.eng.Doubt(slot, before) }
+func (t *Transfer) TrimChanges(slot uint16, before int64)    { t.eng.TrimSlot(slot, before) }
+func (t *Transfer) SetLent(slot uint16, on bool)             { t.eng.SetLent(slot, on) }
+func (t *Transfer) Keys(slot uint16) int64                   { return t.eng.SlotStats(slot).Keys }
+func (t *Transfer) AddChanges(slot uint16, c engine.Changes) { t.eng.AddChanges(slot, c) }
+
+func (t *Transfer) Changed(slot uint16, take bool) engine.Changes {
+	log := t.eng.Changes(slot, take)
+	t.eng.FindRenewed(slot, log.Renewals)
+
+	return log
+}
 
 func (t *Transfer) RecentPurges(more []engine.Purge) []engine.Purge {
 	return t.eng.AddRecentPurges(more)
@@ -134,31 +139,33 @@ func (w *Window) remainders() (out []reconcile.Remainder) {
 	if log.Unlisted > w.opened || !w.t.eng.Window(w.slot).Open {
 		return nil // nobody knows which of their entries are still good
 	}
-	var flushed []engine.DB
+
+	since := reconcile.Filter{Changed: map[uint32]bool{}, OnlyIn: map[engine.DB]map[uint32]bool{}}
 	for _, f := range log.FlushedDBs {
 		if f.At >= w.opened {
-			flushed = append(flushed, f.DB)
+			since.OnlyIn[f.DB] = nil
 		}
 	}
-	var changed []uint32
 	for _, c := range log.Keys {
-		if c.At >= w.opened {
-			changed = append(changed, c.Fingerprint)
+		if c.At >= w.listsFrom {
+			since.Changed[c.Fingerprint] = true
 		}
 	}
+	for _, r := range log.Renewals {
+		if r.At >= w.listsFrom {
+			since.Changed[r.Fingerprint] = true
+		}
+	}
+
 	w.filtering.RLock()
 	defer w.filtering.RUnlock()
-	for _, f := range w.filters {
-		if f.Only != nil || f.Purged != nil {
-			return nil
-		}
-		flushed = slices.AppendSeq(flushed, maps.Keys(f.OnlyIn))
-		changed = slices.AppendSeq(changed, maps.Keys(f.Changed))
-	}
+
 	for _, r := range w.Remainders[max(0, len(w.Remainders)-reconcile.MaxRemainders):] {
-		dbs := slices.Concat(r.Flushed, flushed)
-		slices.Sort(dbs)
-		out = append(out, reconcile.Remainder{Holder: r.Holder, Changed: slices.Concat(r.Changed, changed), Flushed: slices.Compact(dbs)})
+		for _, f := range w.filters {
+			r = r.Without(f)
+		}
+		out = append(out, r.Without(since))
 	}
+
 	return out
 }

@@ -175,6 +175,7 @@ func (t *Transfer) Import(slot uint16, in handoff.Import) {
 	}
 	if open := t.Window(slot); open != nil {
 		w.gen = open.gen
+		w.listsFrom = t.eng.DivideLog(slot)
 		w.shared.Store(true)
 		open.shared.Store(true)
 		t.queued[slot] = append(t.queued[slot], w)
@@ -184,6 +185,7 @@ func (t *Transfer) Import(slot uint16, in handoff.Import) {
 	if w.gen == 0 {
 		return
 	}
+	w.listsFrom = t.eng.DivideLog(slot)
 	if in.Replace {
 		t.eng.ReplaceInWindow(slot)
 	}

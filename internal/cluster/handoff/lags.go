@@ -1,0 +1,115 @@
+package handoff
+
+import (
+	"math"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+)
+
+// A renewed copy outlives its owner's return only if it has missed no change, and only the owner knows what it has
+// missed. Usually the owner merges the slot itself. If it does not get the slot back, or saves, that knowledge
+// goes with its branch as reconcile.Lag.
+
+// Copying knows which changes have not reached the copies of this node's slots. replica.Streams has the methods' meanings.
+type Copying interface {
+	Missed(holder uint64, slot uint16) *reconcile.Missed
+	Lags(slots *Set) map[uint16][]reconcile.Lag
+	Merged(slot uint16, first int64, replaced bool)
+}
+
+// lagsOf returns those of slots that are not served any more.
+func (b *Barrier) lagsOf(slots *Set) map[uint16][]reconcile.Lag {
+	if b.copying == nil || slots.Empty() {
+		return nil
+	}
+
+	lags := b.copying.Lags(slots)
+	for _, some := range lags {
+		for i := range some {
+			some[i].Owner = b.self.Process()
+		}
+	}
+
+	return lags
+}
+
+// attachLags gives them to branches that were just exported, if copies may have taken their place.
+func (b *Barrier) attachLags(exported *Set) {
+	now := b.now()
+	wasAway := b.rechecking || now.Sub(b.rechecked) < KeepFor || now.Sub(b.healed) < KeepFor
+	if !wasAway {
+		return
+	}
+
+	for slot, lags := range b.lagsOf(exported) {
+		c := b.exported[slot]
+		c.Branch = c.WithLags(append(slices.Clip(c.Lags), lags...))
+		b.exported[slot] = c
+	}
+}
+
+// saveLags gives them to the branches of a warm file. What the process has handed over is judged by its taker's log.
+func (b *Barrier) saveLags(parts []reconcile.Part) {
+	var own Set
+	for i := range parts {
+		if b.history[parts[i].Slot] != nil {
+			own.Add(parts[i].Slot)
+		}
+	}
+
+	lags := b.lagsOf(&own)
+	for i := range parts {
+		p := &parts[i]
+		p.Branch = p.WithLags(append(slices.Clip(p.Lags), lags[p.Slot]...))
+	}
+}
+
+// withoutKeys returns lags that take no room: any key may have been missed.
+func withoutKeys(lags []reconcile.Lag) []reconcile.Lag {
+	lags = slices.Clone(lags)
+	for i := range lags {
+		if len(lags[i].Keys.Words) > 0 {
+			lags[i].Keys = reconcile.AllKeys()
+		}
+	}
+
+	return lags
+}
+
+// missedBy returns what the copies of a gap lack; nil if their owner has not told.
+func (b *Barrier) missedBy(slot uint16, g reconcile.Gap, branches []reconcile.Branch) *reconcile.Missed {
+	for i := range branches {
+		if missed := branches[i].MissedBy(g); missed != nil {
+			return missed
+		}
+	}
+
+	if g.Holder.Process != b.self.Process() || b.copying == nil {
+		return nil
+	}
+
+	return b.copying.Missed(g.Successor, slot)
+}
+
+// noteMerge precedes what a merge does to the entries here, which belong to the branch local.
+func (b *Barrier) noteMerge(slot uint16, parts []reported, branches []reconcile.Branch, local int) {
+	if b.copying == nil {
+		return
+	}
+
+	first := int64(math.MaxInt64)
+	foreign := false
+	standIn := false
+	for i := range branches {
+		if i != local || parts[i].from != (Export{}) {
+			first = min(first, branches[i].FirstChange())
+			foreign = true
+			standIn = standIn || branches[i].Live
+		}
+	}
+
+	if foreign {
+		b.copying.Merged(slot, first, standIn && b.suspended && b.rechecking)
+	}
+}

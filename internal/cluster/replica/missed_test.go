@@ -1,0 +1,137 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+var holderOfTest = handoff.Peer{ID: nodeID(0), Boot: 1}.Process()
+
+// bothWaysToAsk are the merge at the owner, and the lags for a merge elsewhere.
+var bothWaysToAsk = map[string]func(s *streamTest) func(slot uint16) *reconcile.Missed{
+	"Missed": func(s *streamTest) func(uint16) *reconcile.Missed {
+		return func(slot uint16) *reconcile.Missed { return s.streams.Missed(holderOfTest, slot) }
+	},
+	"Lags": func(s *streamTest) func(uint16) *reconcile.Missed {
+		lags := s.streams.Lags(new(handoff.SetOf([]handoff.Range{{First: 0, Last: jobSlots}})))
+		return func(slot uint16) *reconcile.Missed { return &lags[slot][0].Missed }
+	},
+}
+
+// missed counts how many of the keys of store the copies are said to lack.
+func missed(of func(slot uint16) *reconcile.Missed, prefix string, keys int) (n int) {
+	for i := range keys {
+		if of(uint16(i % jobSlots)).Keys.Has(engine.Fingerprint(fmt.Append(nil, prefix, i))) {
+			n++
+		}
+	}
+
+	return n
+}
+
+// redate gives the keys of store a TTL.
+func (s *streamTest) redate(prefix string, keys int, ttl time.Duration) {
+	for i := range keys {
+		tx := s.from.LockAny(uint16(i % jobSlots))
+		tx.SetDeadline(fmt.Append(nil, prefix, i), tx.Now()+ttl.Milliseconds())
+		tx.Unlock()
+	}
+}
+
+func TestExpiryOrOverflowOutdatedTheWrongCopies(t *testing.T) {
+	for name, ask := range bothWaysToAsk {
+		for _, overflows := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", overflow ", overflows), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := newSharingTest(t, StreamOptions{}, 0.25)
+					defer s.close()
+					for _, prefix := range []string{"expired", "renewed", "shortened", "first"} {
+						s.store(prefix, 1000, "v")
+					}
+					s.redate("expired", 1000, time.Minute)
+					s.redate("renewed", 1000, time.Hour)
+					s.redate("shortened", 1000, time.Hour)
+
+					want := map[string]int{"expired": 0, "renewed": 0, "shortened": 1000, "first": 1000}
+					if overflows {
+						s.overflow()
+						want["login"] = 0
+						want["logout"] = 1000
+					} else {
+						s.plan()
+						s.wait(1)
+						s.setFault(away)
+					}
+
+					s.redate("renewed", 1000, 2*time.Hour)
+					s.redate("shortened", 1000, time.Second)
+					s.redate("first", 1000, time.Hour)
+					<-time.After(2 * time.Minute)
+					for more := true; more; {
+						_, more = s.from.Sweep()
+					}
+					if hasKey(s.from, 0, "expired0") {
+						t.Fatal("nothing has expired")
+					}
+
+					of := ask(s)
+					for prefix, count := range want {
+						if n := missed(of, prefix, 1000); n != count {
+							t.Errorf("the copies of %d keys %s* count as old, want %d", n, prefix, count)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestRenewedCopyUndidAFlushThatItHadMissed(t *testing.T) {
+	for name, ask := range bothWaysToAsk {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSharingTest(t, StreamOptions{}, 0.25)
+				defer s.close()
+				s.store("login", 1000, "v")
+				s.plan()
+				s.wait(1)
+				s.setFault(away)
+
+				s.from.Keyspace(nil).In(3).FlushDB()
+				if of := ask(s); !slices.Equal(of(0).Flushed, []engine.DB{3}) || missed(of, "login", 1000) != 0 {
+					t.Errorf("after a flush of another database: %+v", of(0))
+				}
+
+				s.from.Flush()
+				if n := missed(ask(s), "login", 1000); n != 1000 {
+					t.Errorf("after a flush of all, %d of 1000 copies count as old", n)
+				}
+			})
+		})
+	}
+}
+
+func TestEndedCopiesLackTheChangesOfAMergedBranch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSharingTest(t, StreamOptions{}, 0.25)
+		defer s.close()
+		s.plan()
+		s.wait(1)
+		s.setFault(away)
+
+		first := s.from.Now() - time.Minute.Milliseconds()
+		s.streams.Merged(0, first, true)
+		s.store("imported", 1, "v")
+
+		if got := s.streams.Missed(holderOfTest, 0); got.Since != first || len(got.Keys.Words) != 0 {
+			t.Errorf("%+v, want no key and the time %d", got, first)
+		}
+	})
+}
