@@ -32,8 +32,8 @@ type author struct {
 // maxSpent bounds the waits of one script; the last one may be longer.
 const maxSpent = 20 * time.Minute
 
-// Draw makes the script of a seed. Every third is about failovers, and one in eighteen each about grace
-// and about blackouts. Each of the others switches on a random subset of the moves, so that rare ones meet.
+// Draw makes the script of a seed. Every third is about failovers, and one in eighteen each about grace,
+// blackouts and absences. Each of the others switches on a random subset of the moves, so that rare ones meet.
 func Draw(seed uint64) Script {
 	d := &author{Rand: rand.New(rand.NewPCG(seed, 0x72696e67)), up: map[string]bool{}, used: map[string]bool{}}
 	if seed%3 == 2 {
@@ -54,6 +54,12 @@ func Draw(seed uint64) Script {
 
 	if seed%18 == 16 {
 		d.drawBlackouts()
+		return d.script
+	}
+
+	if seed%18 == 0 {
+		d.drawAbsences()
+		d.addCompression(seed / 18)
 		return d.script
 	}
 

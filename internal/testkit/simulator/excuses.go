@@ -99,7 +99,7 @@ var excuses = [...]terms{
 	lostWokeAlone:          {"all peers of a frozen node ended before it woke", wholeSite, untilOverwritten, oldValues},
 	lostWokeAndStopped:     {"a node woke, and stopped before its peers were back", heldByNode, untilOverwritten, oldValues},
 	lostRenewedAbsent:      {"its TTL was changed on a side that may lack it", oneValue, untilWritten, returns},
-	lostRenewedBehind:      {"its TTL was changed on a side that may have missed its last change", oneValue, untilWritten, crashCopies},
+	lostRenewedBehind:      {"its TTL was changed on a side that may have missed a write, or one of two sides has shortened it", oneValue, untilWritten, crashCopies},
 
 	lostFileAway:       {"a node with a warm file is stopped", filed, withCause, verifying},
 	lostFileUnverified: {"a node was lost that a warm file depends on", filed, untilWritten, caveats},

@@ -10,6 +10,8 @@ type faults struct {
 	cuts   map[[2]*machine]bool // from, to; true: only in that direction
 	loss   int
 	healed time.Time // when the latest of them ended
+
+	unplugged *machine // that clients cannot reach either; nil: none
 }
 
 // cut makes a black hole between two groups of machines.
@@ -88,6 +90,7 @@ func (w *world) freeze(a Act) (done bool) {
 			defer w.mu.Unlock()
 			p.stopped.Store(0)
 			p.woke = true
+			p.sweep()
 			witness := func(q *process) bool { return q != p && q.born.Before(began) }
 			if members > 1 && !p.trial && !slices.ContainsFunc(p.machine.site.running(), witness) {
 				w.excuse(lostWokeAlone, occasion{site: p.machine.site})
@@ -119,7 +122,7 @@ func (w *world) applyFaults() {
 		if !a.used {
 			continue
 		}
-		w.net.Block(a.host, clientName, frozen(a))
+		w.net.Block(a.host, clientName, frozen(a) || a == w.faults.unplugged)
 		for _, b := range w.machines {
 			if !b.used || a.name >= b.name {
 				continue

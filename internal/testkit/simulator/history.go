@@ -37,6 +37,8 @@ const (
 	databases = 3
 	// inDatabase0 is how many keys come before those of the others.
 	inDatabase0 = 240
+	// sharedTags is how many hash tags, and so slots, the keys have.
+	sharedTags = 151
 )
 
 // String is the name of a key, with its database unless that is 0.
@@ -52,7 +54,7 @@ func newKeys() (keys []*key) {
 	for i := range 400 {
 		k := &key{use: uses[i%len(uses)], shape: shapeOf(i)}
 		// Keys share slots, as in any real cache, so that one's fate can touch another's.
-		k.name = k.use + strconv.Itoa(i) + "{" + strconv.Itoa(i%151) + "}"
+		k.name = k.use + strconv.Itoa(i) + "{" + strconv.Itoa(i%sharedTags) + "}"
 		if i >= inDatabase0 { // the namesake of a key in another database
 			k.db, k.name = 1+i/len(uses)%(databases-1), keys[i-inDatabase0].name
 		}
@@ -73,6 +75,10 @@ type change struct {
 	pair     string        // the first of the two fields that it wrote in a collection; "": it concerns all
 	routed   bool          // by has served the key's slot
 	lag      time.Duration // of the copies that by sent
+
+	// Of a new TTL. extends: it is certainly no shorter than the one before. contested: it may be no shorter than
+	// the one that its node knew, which had missed a write or a renewal. Those outrank it, or have the later deadline.
+	extends, contested bool
 
 	confirmed time.Time // by WAIT; zero: it was not
 	copies    int       // how many crashes the value has to survive; see countCopies

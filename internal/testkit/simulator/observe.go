@@ -124,6 +124,9 @@ func (w *world) observeLoop() {
 		}
 		w.mu.Lock()
 		w.observe()
+		for _, p := range w.all() {
+			p.sweep()
+		}
 		idle := len(w.all()) == 0
 		w.mu.Unlock()
 		if idle { // days pass in which every node is stopped, and a start ends the wait

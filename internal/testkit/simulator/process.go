@@ -73,6 +73,13 @@ func (p *process) addr() string { return net.JoinHostPort(p.host, "7001") }
 
 func (p *process) frozen() bool { return p.stopped.Load() != 0 }
 
+// sweep removes expired entries that nobody asks for. A real node has a goroutine for that. w.mu is held.
+func (p *process) sweep() {
+	if !p.closing && !p.frozen() {
+		p.node.Engine().Sweep()
+	}
+}
+
 // open starts a process on a machine. It joins its cluster in the background.
 func (w *world) open(m *machine) *process { return w.openWith(m, nil) }
 

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -62,15 +63,35 @@ func (w *world) recordRenewal(op operation, r *change) {
 	if op.ok() && !found && r.what != "PERSIST" {
 		w.checkAbsence(k, op.call, r.what+" has missed a key")
 	}
-	if v := k.latest(r.site()); v != nil && v.excuse == noExcuse {
-		v.excuse = w.excuseRenewal(k, v, r, found)
+	if v := k.latest(r.site()); v != nil {
+		w.classifyRenewal(k, v, r)
+		v.excuse = cmp.Or(v.excuse, w.excuseRenewal(k, v, r, found))
 	}
 	if found || op.unsure {
 		k.renewals = append(k.renewals, r)
 	}
 }
 
-// excuseRenewal returns why a renewal may cost a key its value. One that found it up to date may not.
+// mayMiss tells whether the node of a renewal may not have heard of an earlier change. w.mu is held.
+func (w *world) mayMiss(r, earlier *change) bool {
+	s := r.site()
+	apart := w.troubled(s) || !s.reconciled
+
+	return apart && earlier.by != r.by && earlier.confirmed.IsZero() && !earlier.to.Before(s.synced)
+}
+
+// classifyRenewal compares a new TTL with all that the key may have had on that node. w.mu is held.
+func (w *world) classifyRenewal(k *key, v, r *change) {
+	earlier := append(k.renewalsOf(v), v)
+	outlasts := func(e *change) bool { return r.ttl == 0 || (e.ttl != 0 && !r.from.Add(r.ttl).Before(e.to.Add(e.ttl))) }
+	missed := func(e *change) bool { return w.mayMiss(r, e) }
+
+	r.extends = !missed(v) && !slices.ContainsFunc(earlier, func(e *change) bool { return !outlasts(e) })
+	r.contested = missed(v) || (slices.ContainsFunc(earlier, missed) && slices.ContainsFunc(earlier, outlasts))
+}
+
+// excuseRenewal returns why a new TTL may cost a key its value. One that found it up to date may not. Neither may
+// one that extends its life, if its node has missed only others of that kind.
 func (w *world) excuseRenewal(k *key, v, r *change, found bool) excuse {
 	s := r.site()
 	apart := w.troubled(s) || !s.reconciled
@@ -78,10 +99,8 @@ func (w *world) excuseRenewal(k *key, v, r *change, found bool) excuse {
 		return lostRenewedAbsent
 	}
 
-	missed := func(earlier *change) bool {
-		return earlier.by != r.by && earlier.confirmed.IsZero() && !earlier.to.Before(s.synced)
-	}
-	if apart && (missed(v) || slices.ContainsFunc(k.renewalsOf(v), missed)) {
+	conflicts := func(earlier *change) bool { return w.mayMiss(r, earlier) && !(r.extends && earlier.extends) }
+	if conflicts(v) || slices.ContainsFunc(k.renewalsOf(v), conflicts) {
 		return lostRenewedBehind
 	}
 	return noExcuse
@@ -125,7 +144,7 @@ func (w *world) latestDeadline(k *key, v *change, read *call) time.Time {
 
 	for _, r := range k.renewalsOf(v) {
 		renewed := r.to.Add(r.lifetime())
-		binds := r.sure && !r.from.Before(unsureUntil) && w.excuseAge(r, read) == noExcuse
+		binds := r.sure && !r.contested && !r.from.Before(unsureUntil) && w.excuseAge(r, read) == noExcuse
 		if binds || renewed.After(deadline) {
 			deadline = renewed
 		}

@@ -61,8 +61,11 @@ func runScripts(t *testing.T, paths []string) {
 			if s[0].Options["compress"] != "" && r.Counts[compressedEntries] == 0 {
 				t.Error("the script has compressed nothing")
 			}
+			if strings.Contains(s.String(), "upset=") && r.Counts[upsetReturns] == 0 {
+				t.Error("the script has upset no return")
+			}
 			for _, a := range s { // these have conditions of their own, and a script would pass without them
-				if slices.Contains([]string{"blackout", "job", "trip", "swamp", "strand", "outrun", "blip", "relapse"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
+				if slices.Contains([]string{"away", "blackout", "job", "trip", "swamp", "strand", "outrun", "blip", "relapse"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
 					t.Errorf("%s did nothing", a)
 				}
 			}

@@ -32,6 +32,8 @@ var verbs = map[string]verb{
 
 	"blackout": {"NODE [by=kill|silent|cut|respawn|away|unsaved] [after=DURATION] [apart=DURATION] [save=yes|no] [empty=yes|no]", 1, (*world).blackOut},
 
+	"away": {"NODE [by=freeze|unplug|cut|save|term|kill,...] [for=DURATION] [revoke=lag|overflow] [meanwhile=save|term] [upset=import|agreement]", 1, (*world).away},
+
 	"backup":   {"NODE", 1, (*world).backUp},
 	"rollback": {"NODE", 1, (*world).rollBack},
 	"clone":    {"NODE NODE", 2, (*world).clone},
