@@ -40,6 +40,8 @@ func newCopies(slots int) *Copies {
 type copier struct {
 	Peer
 	mu sync.Mutex // held while its copies are written, and to take a slot from it; after the Runner's, before a shard's
+
+	heard atomic.Uint64 // see Copies.NoteHeard
 }
 
 // Of returns the process whose content a slot holds copies of.
@@ -310,6 +312,7 @@ func (b *Barrier) keepCopies(slot uint16) {
 func (b *Barrier) parkCopies(slot uint16, of Peer) {
 	h := reconcile.Copies(b.holders.termOf(slot, of), b.millis())
 	h.After = b.roster.Finished()
+	h.Gaps[0].Heard = b.heardBy(slot)
 	if b.copies.Reserve(slot) {
 		h = b.promoteReserve(slot, h)
 	}

@@ -15,8 +15,6 @@ const (
 	// arrived after inventoryWait, a sixteenth has to do.
 	inventoryKeys = 1 << 19
 	inventoryWait = 10 * time.Second
-	// wordsPerKey is how many words of a reconcile.KeySet are as long as a changed key.
-	wordsPerKey = 3
 )
 
 // Export is the right of one process to take the entries of a slot from another.
@@ -148,7 +146,7 @@ func (c *exportedSlot) part(now time.Time, room *int) reconcile.Part {
 		need += len(r.Changed) + len(r.Only)
 	}
 	for _, l := range p.Lags {
-		need += len(l.Keys.Words) / wordsPerKey
+		need += l.Len()
 	}
 	if now.Sub(c.since) > inventoryWait {
 		need *= 16

@@ -69,8 +69,9 @@ func (b *Barrier) saveLags(parts []reconcile.Part) {
 func withoutKeys(lags []reconcile.Lag) []reconcile.Lag {
 	lags = slices.Clone(lags)
 	for i := range lags {
-		if len(lags[i].Keys.Words) > 0 {
+		if lags[i].Len() > 0 {
 			lags[i].Keys = reconcile.AllKeys()
+			lags[i].Posted = nil
 		}
 	}
 
@@ -89,7 +90,11 @@ func (b *Barrier) missedBy(slot uint16, g reconcile.Gap, branches []reconcile.Br
 		return nil
 	}
 
-	return b.copying.Missed(g.Successor, slot)
+	if missed := b.copying.Missed(g.Successor, slot); missed != nil {
+		return missed.By(g)
+	}
+
+	return nil
 }
 
 // noteMerge precedes what a merge does to the entries here, which belong to the branch local.
@@ -112,4 +117,21 @@ func (b *Barrier) noteMerge(slot uint16, parts []reported, branches []reconcile.
 	if foreign {
 		b.copying.Merged(slot, first, standIn && b.suspended && b.rechecking)
 	}
+}
+
+// NoteHeard says that a batch of a process has been stored, and all before it.
+func (c *Copies) NoteHeard(p Peer, batch uint64) {
+	if tag := c.find(p); tag != 0 {
+		c.copierOf(tag).heard.Store(batch)
+	}
+}
+
+// heardBy is reconcile.Gap.Heard for the copies of a slot. In other states, and as a backup, they may have refused records.
+func (b *Barrier) heardBy(slot uint16) uint64 {
+	h := b.copies.holding(slot)
+	if _, backedUp := b.backups[slot]; backedUp || (h.state != Replica && h.state != Reserve) {
+		return 0
+	}
+
+	return b.copies.copierOf(h.sender).heard.Load()
 }

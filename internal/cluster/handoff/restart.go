@@ -78,7 +78,7 @@ func fitIntoFile(parts []reconcile.Part) {
 	}
 
 	room := fileKeys
-	words := fileKeys
+	roomForLags := fileKeys / 4
 	for i := range parts {
 		p := &parts[i]
 		if records > fileKeys { // a key may have two
@@ -91,9 +91,9 @@ func fitIntoFile(parts []reconcile.Part) {
 		}
 
 		for _, l := range p.Lags {
-			words -= len(l.Keys.Words)
+			roomForLags -= l.Len()
 		}
-		if words < 0 {
+		if roomForLags < 0 {
 			p.Lags = withoutKeys(p.Lags)
 		}
 	}

@@ -16,7 +16,8 @@ const maxLags = 8
 func (r Remainder) needsFormat9() bool { return r.Only != nil || len(r.Purged) > 0 }
 
 func (p *Part) needsFormat9() bool {
-	return len(p.Changes.Renewals) > 0 || len(p.Lags) > 0 || slices.ContainsFunc(p.Remainders, Remainder.needsFormat9)
+	return len(p.Changes.Renewals) > 0 || len(p.Lags) > 0 || slices.ContainsFunc(p.Remainders, Remainder.needsFormat9) ||
+		slices.ContainsFunc(p.Gaps, func(g Gap) bool { return g.Heard != 0 })
 }
 
 // listedKeys is the changes and renewals of a part in format 1.
@@ -42,7 +43,7 @@ func (c *coder) change(k *engine.Change) {
 	c.time(&k.Written)
 }
 
-// format9 names the parts that need it, and gives each its renewals, its lags and its further remainders.
+// format9 names the parts that need it, and gives each its renewals, its lags, Heard of its gaps, and its further remainders.
 func (c *coder) format9(r *Inventory) {
 	var marked []uint64
 	for i := range r.Parts {
@@ -62,6 +63,9 @@ func (c *coder) format9(r *Inventory) {
 		p := &r.Parts[*i]
 		c.renewals(&p.Changes)
 		list(c, &p.Lags, maxLags, c.lag)
+		for j := range p.Gaps {
+			number(c, &p.Gaps[j].Heard)
+		}
 		c.narrowRemainders(p)
 	})
 }
@@ -93,6 +97,10 @@ func (c *coder) lag(l *Lag) {
 	list(c, &l.Flushed, dbkey.MaxDatabases, c.database)
 	c.flag(&l.Keys.Coarse)
 	list(c, &l.Keys.Words, len(c.buf)/4, c.fingerprint)
+	list(c, &l.Posted, len(c.buf)/5, func(p *Posted) {
+		c.fingerprint(&p.Fingerprint)
+		number(c, &p.Batch)
+	})
 
 	unusable := (l.Keys.Coarse && len(l.Keys.Words) == 0) || (!l.Keys.Coarse && !slices.IsSorted(l.Keys.Words))
 	c.bad = c.bad || unusable

@@ -45,6 +45,8 @@ type Gap struct {
 	Mixed  bool  // and older entries from another branch have joined them
 	// Successor is the first process that has held the branch since; 0: none has passed it on yet.
 	Successor uint64
+	// Heard is the last of the holder's batches that the copies had got; 0: that is unknown. See Missed.Posted.
+	Heard uint64
 	// Withheld says that some of those come from a warm file, so that none is served.
 	Withheld bool
 	// Since, if not 0, is when Node stopped running: anybody may have served in its place.
@@ -283,6 +285,9 @@ func (h History) bounded() History {
 }
 
 func (g Gap) join(o Gap) Gap {
+	if o.Copied && (!g.Copied || o.Heard < g.Heard) {
+		g.Heard = o.Heard
+	}
 	g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, o.Holder.Ask), max(g.At, o.At), g.Copied || o.Copied
 	g.Successor = cmp.Or(g.Successor, o.Successor)
 	g.Withheld, g.Mixed = g.Withheld || o.Withheld, g.Mixed || o.Mixed

@@ -104,6 +104,8 @@ func sample9() *Inventory {
 	p := &r.Parts[0]
 	p.Changes.Renewals = []engine.Renewal{{Fingerprint: 1, At: 990, Deadline: 5000}, {Fingerprint: 2, At: 991, Deadline: engine.NoDeadline}}
 	p.Lags = []Lag{{Owner: 9, Holder: 6, Missed: Missed{Since: 980, Keys: KeySet{Words: []uint32{3, 4}}, Flushed: []engine.DB{2}}}}
+	p.Lags[0].Posted = []Posted{{Fingerprint: 5, Batch: 7}}
+	p.Gaps[0].Heard = 6
 	p.Remainders = append(p.Remainders,
 		Remainder{Holder: Term{7, 1}, Changed: []uint32{5}, Flushed: []engine.DB{1}, Only: []uint32{6}},
 		Remainder{Holder: Term{8, 1}, Purged: []engine.Prefix{{DB: 1, Text: "p:"}}})
@@ -112,7 +114,7 @@ func sample9() *Inventory {
 }
 
 // format9 is what sample9 appends.
-const format9 = "09010002c03eb0f0ffffffffffff1f01090629010200020300000004000000020701010500000001010001010600000008010000010102703a00"
+const format9 = "09010002c03eb0f0ffffffffffff1f0109062901020002030000000400000001050000000706020701010500000001010001010600000008010000010102703a00"
 
 func TestFormat9(t *testing.T) {
 	encoded := sample9().Encode()

@@ -17,6 +17,30 @@ type Missed struct {
 	Since   int64       // from then on it may be any change; 0: there are no further ones
 	Keys    KeySet      // the earlier ones, sorted
 	Flushed []engine.DB // and databases
+	// Posted are further keys, whose changes were sent. Most have arrived, and only the answer was lost.
+	Posted []Posted
+}
+
+// Posted is the last change of a key that was sent, and the number of its batch. Those numbers only grow.
+type Posted struct {
+	Fingerprint uint32
+	Batch       uint64
+}
+
+// Len says how much room m takes in an inventory, in changed keys. Each is as long as three words of a KeySet.
+func (m *Missed) Len() int { return (len(m.Keys.Words)+2)/3 + len(m.Posted) }
+
+// By returns what the copies of a gap lack, with those of Posted among the Keys.
+func (m *Missed) By(g Gap) *Missed {
+	missed := &Missed{Since: m.Since, Keys: m.Keys.Clone(), Flushed: m.Flushed}
+	for _, p := range m.Posted {
+		if p.Batch > g.Heard {
+			missed.Keys.Add(p.Fingerprint, true)
+		}
+	}
+	missed.Keys.Sort()
+
+	return missed
 }
 
 // Lag is Missed on its way to whoever merges the slot, which need not be the owner.
@@ -29,7 +53,7 @@ type Lag struct {
 func (b *Branch) MissedBy(g Gap) *Missed {
 	for i, l := range b.Lags {
 		if l.Owner == g.Holder.Process && l.Holder == g.Successor {
-			return &b.Lags[i].Missed
+			return b.Lags[i].By(g)
 		}
 	}
 
@@ -50,9 +74,9 @@ func (b *Branch) FirstChange() int64 { return firstChange(&b.Changes, 0) }
 // tells nearly the same, but not once the copies have been in a warm file, or count as old as their original by a seal.
 func (b *Branch) unheardOf(owner *Branch, now int64) *Branch {
 	for _, g := range b.Gaps {
-		missed := owner.MissedBy(g)
-		if copied, ok := b.CopiedFrom(); ok && g == copied {
-			missed = b.Missed
+		missed := b.Missed
+		if copied, ok := b.CopiedFrom(); !ok || g != copied {
+			missed = owner.MissedBy(g)
 		}
 		if missed == nil || missed.Keys.Coarse || g.Mixed || !g.precedesEntries() || !owner.Covers(g.Holder) {
 			continue

@@ -221,6 +221,7 @@ func (v *Receiver) put(r *record, late, skew int64) (stored bool) {
 func (v *Receiver) conclude(a *arrival, b *Batch) Ack {
 	in := a.in
 	in.number = b.Number
+	v.run.Copies().NoteHeard(in.peer, batchOf(b.Stream, b.Number))
 	v.stored.Add(a.stored)
 
 	untold := &in.untold

@@ -297,6 +297,7 @@ func (t *target) addChanges(w *writer) {
 		q.taken -= uint64(run.n - added)
 	}
 
+	t.noteCarried()
 	w.unacknowledged = int(q.taken - q.acked)
 	w.backlog = q.taken < end
 }

@@ -42,12 +42,21 @@ type missedChanges struct {
 
 type endedCopies struct {
 	reconcile.Missed
-	at     int64 // ms
-	merged bool  // from then on, the change log knows more than the feed: see Merged
+	posted map[uint32]uint64 // in place of Posted
+	fed    uint64            // the position in the queue from which Batches have left the slot out
+	at     int64             // ms
+	merged bool              // from then on, the change log knows more than the feed: see Merged
 }
 
-// end notes that copies get no more changes. since is reconcile.Missed.Since.
-func (m *missedChanges) end(h holding, since, now int64) {
+// postedBytes is about what a key takes in endedCopies.posted.
+const postedBytes = 24
+
+func (e *endedCopies) bytes() int64 { return int64(e.Keys.Bytes() + len(e.posted)*postedBytes) }
+
+// end notes that the copies of a slot get no more changes. since is reconcile.Missed.Since. t.mu is held.
+func (m *missedChanges) end(t *target, slot uint16, since, now int64) {
+	h := t.holding(slot)
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -61,7 +70,7 @@ func (m *missedChanges) end(h holding, since, now int64) {
 		m.holders = map[uint64]int{}
 	}
 	if m.ended[h] == nil && len(m.ended) < maxEnded {
-		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since}, at: now}
+		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since}, fed: t.carriedUntil(), at: now}
 		m.holders[h.process]++
 	}
 }
@@ -113,7 +122,7 @@ func (m *missedChanges) forgetLocked(h holding) {
 		return
 	}
 
-	m.bytes -= int64(missed.Keys.Bytes())
+	m.bytes -= missed.bytes()
 	delete(m.ended, h)
 
 	m.holders[h.process]--
@@ -122,8 +131,9 @@ func (m *missedChanges) forgetLocked(h holding) {
 	}
 }
 
-// add notes a change that a receiver will not get, if its copies of that slot have ended.
-func (m *missedChanges) add(t *target, c *change) {
+// add notes a change that a receiver may not get, if its copies of that slot have ended. position is that in the
+// queue, or unsent. t.mu is held.
+func (m *missedChanges) add(t *target, c *change, position uint64) {
 	if !c.outdates() {
 		return
 	}
@@ -136,8 +146,13 @@ func (m *missedChanges) add(t *target, c *change) {
 		return
 	}
 
-	before := missed.Keys.Bytes()
+	before := missed.bytes()
 	switch db, _ := dbkey.Split(c.key); {
+	case c.kind == recordSet && position < missed.fed:
+		if missed.posted == nil {
+			missed.posted = map[uint32]uint64{}
+		}
+		missed.posted[engine.Fingerprint(c.key)] = t.batchAt(position)
 	case c.kind == recordSet:
 		missed.Keys.Add(engine.Fingerprint(c.key), m.bytes < t.s.mostOutdatedBytes())
 	case !dbkey.IsWhole(c.key):
@@ -145,7 +160,7 @@ func (m *missedChanges) add(t *target, c *change) {
 	case !slices.Contains(missed.Flushed, db):
 		missed.Flushed = append(missed.Flushed, db)
 	}
-	m.bytes += int64(missed.Keys.Bytes() - before)
+	m.bytes += missed.bytes() - before
 }
 
 // addOverflow notes the changes of a slot that had no room in the queue. t.mu is held.
@@ -177,8 +192,8 @@ func (m *missedChanges) addKeys(h holding, keys reconcile.KeySet, mostBytes int6
 
 // addQueue notes the changes that a receiver has not acknowledged. t.mu is held.
 func (m *missedChanges) addQueue(t *target) {
-	for c := range t.queue.from(t.queue.acked) {
-		m.add(t, &c)
+	for position := t.queue.acked; position < t.queue.end(); position++ {
+		m.add(t, new(t.queue.at(position)), position)
 	}
 }
 
@@ -194,8 +209,13 @@ func (m *missedChanges) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.
 	}
 }
 
-func (m *endedCopies) clone() reconcile.Missed {
-	return reconcile.Missed{Since: m.Since, Keys: m.Keys.Clone(), Flushed: slices.Clone(m.Flushed)}
+func (e *endedCopies) clone() reconcile.Missed {
+	missed := reconcile.Missed{Since: e.Since, Keys: e.Keys.Clone(), Flushed: slices.Clone(e.Flushed)}
+	for fingerprint, batch := range e.posted {
+		missed.Posted = append(missed.Posted, reconcile.Posted{Fingerprint: fingerprint, Batch: batch})
+	}
+
+	return missed
 }
 
 // outdates tells whether copies that lack c have an old value.
@@ -210,7 +230,7 @@ func (t *target) noteState(slot uint16, from, to slotCopy) {
 	switch {
 	case from >= copyFills && to < copyFills:
 		now := t.s.eng.Now()
-		t.s.missed.end(t.holding(slot), t.unqueuedSince(slot, from, now-feedLag), now)
+		t.s.missed.end(t, slot, t.unqueuedSince(slot, from, now-feedLag), now)
 		t.s.missed.addOverflow(t, slot)
 		t.ending = true
 	case from < copyFills && to >= copyFills:
@@ -339,7 +359,7 @@ func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
 	var fed missedChanges
 	now := t.s.eng.Now()
 	for slot := range t.slots[copyFills].And(*slots).All() {
-		fed.end(t.holding(slot), t.unqueuedSince(slot, t.slots.of(slot), 0), now)
+		fed.end(t, slot, t.unqueuedSince(slot, t.slots.of(slot), 0), now)
 		fed.addOverflow(t, slot)
 	}
 

@@ -17,11 +17,11 @@ var holderOfTest = handoff.Peer{ID: nodeID(0), Boot: 1}.Process()
 // bothWaysToAsk are the merge at the owner, and the lags for a merge elsewhere.
 var bothWaysToAsk = map[string]func(s *streamTest) func(slot uint16) *reconcile.Missed{
 	"Missed": func(s *streamTest) func(uint16) *reconcile.Missed {
-		return func(slot uint16) *reconcile.Missed { return s.streams.Missed(holderOfTest, slot) }
+		return func(slot uint16) *reconcile.Missed { return s.streams.Missed(holderOfTest, slot).By(reconcile.Gap{}) }
 	},
 	"Lags": func(s *streamTest) func(uint16) *reconcile.Missed {
 		lags := s.streams.Lags(new(handoff.SetOf([]handoff.Range{{First: 0, Last: jobSlots}})))
-		return func(slot uint16) *reconcile.Missed { return &lags[slot][0].Missed }
+		return func(slot uint16) *reconcile.Missed { return lags[slot][0].By(reconcile.Gap{}) }
 	},
 }
 
@@ -132,6 +132,34 @@ func TestEndedCopiesLackTheChangesOfAMergedBranch(t *testing.T) {
 
 		if got := s.streams.Missed(holderOfTest, 0); got.Since != first || len(got.Keys.Words) != 0 {
 			t.Errorf("%+v, want no key and the time %d", got, first)
+		}
+	})
+}
+
+func TestWriteThatHadArrivedCountedAsMissedForLackOfAnAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSharingTest(t, StreamOptions{}, 0.25)
+		defer s.close()
+		s.plan()
+		s.wait(1)
+
+		s.store("arrived", 1, "v")
+		<-time.After(10 * time.Millisecond)
+		s.setFault(away)
+		s.store("lost", 1, "v")
+		<-time.After(10 * time.Millisecond)
+
+		// The holder takes the owner for dead, and its copies take over.
+		s.run.Adopt(targets([]int{0}, make([]int, handoff.MaxSlots)), false, func() {})
+		gap, copied := new(s.run.History(0)).CopiedFrom()
+		if !copied || !hasKey(s.to, 0, "arrived0") {
+			t.Fatalf("no copies have taken over: %+v", s.run.History(0))
+		}
+
+		all := s.streams.Missed(holderOfTest, 0)
+		of := func(uint16) *reconcile.Missed { return all.By(gap) }
+		if len(all.Posted) != 2 || missed(of, "arrived", 1) != 0 || missed(of, "lost", 1) != 1 {
+			t.Errorf("of %+v, the copies lack %+v", all, all.By(gap))
 		}
 	})
 }

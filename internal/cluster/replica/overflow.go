@@ -88,7 +88,7 @@ func (t *target) leaveOut(c *change) {
 	// A receiver of an earlier release can only be told to drop the whole slot.
 	if !t.steady.Load() || c.kind != recordSet {
 		t.resyncLocked(c.slot)
-		t.s.missed.add(t, c)
+		t.s.missed.add(t, c, unsent)
 		return
 	}
 

@@ -54,11 +54,12 @@ type target struct {
 	mu         sync.Mutex // writers take it under the lock of their shard
 	queue      changeQueue
 	overflow   overflow
-	ending     bool   // copies have ended since noteMissed
-	retryAt    int64  // ms: when the slots that were refused wait again
-	nextOpened uint16 // see open
-	rankedAt   uint64 // the position after the latest recordRank
-	awaitedAt  uint64 // see hurry
+	carried    []carried // by the Batches that are not acknowledged
+	ending     bool      // copies have ended since noteMissed
+	retryAt    int64     // ms: when the slots that were refused wait again
+	nextOpened uint16    // see open
+	rankedAt   uint64    // the position after the latest recordRank
+	awaitedAt  uint64    // see hurry
 
 	// slots has the state of each slot: state.go. The sets below say what does not follow from that.
 	slots slotCopies
@@ -94,7 +95,7 @@ func (t *target) push(c *change) {
 	defer t.mu.Unlock()
 
 	if !t.slots[copyFills].Has(c.slot) {
-		t.s.missed.add(t, c)
+		t.s.missed.add(t, c, unsent)
 	}
 	if !t.slots[copyOpening].Has(c.slot) {
 		return
@@ -320,6 +321,7 @@ func (t *target) acknowledge() {
 
 	t.noteMissed()
 	t.queue.acknowledge()
+	t.carried = t.carried[:0]
 	t.awaited.Store(t.queue.acked < t.awaitedAt)
 	t.overflow.acknowledge()
 	t.filledUp()
@@ -363,6 +365,7 @@ func (t *target) restart() {
 	t.noteMissed()
 	t.forgetOverflow()
 	t.window.acknowledge()
+	t.carried = t.carried[:0]
 	t.queue.taken = t.queue.end()
 	t.queue.acknowledge()
 }

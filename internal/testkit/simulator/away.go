@@ -19,6 +19,8 @@ const (
 	visitEvery = 400 * time.Millisecond
 	// replacedWithin is enough for a takeover by members without takeover-after.
 	replacedWithin = 16 * time.Second
+	// postedWithin is enough for a change to reach its replicas, and too short for their answer.
+	postedWithin = 10 * time.Millisecond
 	// revocationLag holds up the copies of the last changes until the fault has come.
 	revocationLag = 600 * time.Millisecond
 	// overflowingKeys are more than a queue of copies takes.
@@ -177,6 +179,7 @@ func (x *absence) silence(by string, lasts time.Duration) {
 	x.stopApp()
 	victim := w.processes([]string{name})[0]
 	own := x.app.where(func(s *session) bool { return victim.node.Serving(ring.SlotString(s.name)) })
+	x.writeLast(victim, own)
 	x.revoke(victim, own)
 
 	if by == byFreeze {
@@ -200,6 +203,15 @@ func (x *absence) silence(by string, lasts time.Duration) {
 			x.visit()
 		}
 	})
+}
+
+// writeLast changes sessions so shortly before the fault that their replicas have got that, but have not said so.
+func (x *absence) writeLast(victim *process, own []*session) {
+	isShort := func(s *session) bool { return s.kind == byExpire && s.life == shortLife && s.value != "" }
+	x.app.rounds++
+	x.app.write(victim, slices.DeleteFunc(slices.Clone(own), func(s *session) bool { return !isShort(s) }))
+
+	pass(postedWithin)
 }
 
 // revoke ends tokens at the victim before its last fault, in such a way that its replicas do not hear of it.

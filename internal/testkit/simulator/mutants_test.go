@@ -232,6 +232,14 @@ var mutants = []mutant{
 		finding: "lost",
 	},
 	{
+		name:    "a write that had arrived counts as missed for lack of an answer",
+		file:    "handoff/copies.go",
+		right:   "h.Gaps[0].Heard = b.heardBy(slot)",
+		wrong:   "",
+		script:  "away-with-fields",
+		finding: "lost",
+	},
+	{
 		name:    "only the owner's own merge knows what its copies have missed",
 		file:    "handoff/release.go",
 		right:   "b.attachLags(&given)",
