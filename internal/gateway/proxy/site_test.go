@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strings"
@@ -69,10 +70,12 @@ func (s *site) settle() {
 func (s *site) proxy(name string, o Options) *Proxy {
 	s.proxies++
 	o.Addr = fmt.Sprint("127.0.0.1:", 6378+s.proxies)
-	o.Timeout = time.Second
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	o.Server.IO = server.IOStd
 	o.Server.Unprotected = true
-	o.Upstream.Dialer = s.Net.Dialer(name)
+	if o.Upstream.Dialer == nil {
+		o.Upstream.Dialer = s.Net.Dialer(name)
+	}
 	o.listen = func(addr string) net.Listener { return tcpListener{s.Net.Listen(name, addr)} }
 
 	return startProxy(s.t, o, "a:7001", "b:7001", "c:7001")

@@ -118,7 +118,7 @@ func isError(v resp.Value) bool { return v.Kind == resp.Error }
 
 // everywhere executes a command on all nodes, and combines the replies as its tips say.
 func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
-	_, replies := u.askAll(ctx, j)
+	nodes, replies := u.askAll(ctx, j)
 	policy := tip(j.Spec, "response_policy:")
 	if j.Spec.ID == command.RandomKey || policy == "one_succeeded" {
 		for _, i := range rand.Perm(len(replies)) {
@@ -129,6 +129,11 @@ func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
 	}
 	if i := slices.IndexFunc(replies, isError); i >= 0 {
 		return replies[i]
+	}
+	if isFlush(j.Spec.ID) && u.shape.Load().native {
+		if failure := u.flushOthers(j, nodes); isError(failure) {
+			return failure
+		}
 	}
 	all := replies[0]
 	if j.Spec.ID == command.ScriptLoad || j.Spec.ID == command.ScriptFlush {
