@@ -20,6 +20,8 @@ type Farewell struct {
 	Self    Peer
 	Served  ranges // the slots that it has served at some time
 	Members []Parted
+	// Waited says that a start has waited for those members already; see awaiting.go.
+	Waited bool `json:",omitempty"`
 }
 
 // Parted is one of the processes that a warm file waits for.
@@ -122,6 +124,7 @@ func (b *Barrier) noteGrant(asker Peer, slots []Range) {
 
 // noteOpened follows the opening of slots here. Their branches continue those of the earlier holders, or name their gap.
 func (b *Barrier) noteOpened(slots *Set) {
+	b.noteServing()
 	b.everServed = b.everServed.Or(*slots)
 
 	for _, known := range b.acquaintances {

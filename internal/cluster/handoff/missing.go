@@ -226,7 +226,7 @@ func (b *Barrier) Withheld() (slots Set, awaited []Awaited) {
 		}
 	}
 
-	if b.hasAllBranches() && len(b.pending) == 0 && !b.unrevealed {
+	if b.hasHeardAllOut() {
 		b.heardOut = b.cur.Members
 	}
 

@@ -55,6 +55,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	b.confirmByFile(from, inventory.Roster)
 	b.hear(from, inventory)
 	b.hearFarewells(from, a.Farewells)
+	b.hearUp(a.Up)
 	b.slots.RecentPurges(inventory.RecentPurges)
 	if b.unmerged == nil {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))

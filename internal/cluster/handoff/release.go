@@ -40,6 +40,7 @@ type Answer struct {
 	Backups   []ExportedSlots      // see backupExport
 	Orphans   []ExportedSlots      // likewise, of vanished givers: orphan.go
 	Farewells []Farewell           // of its node's warm files that are not verified
+	Up        time.Duration        // for how long some node has been serving; 0: it does not say. See awaiting.go
 
 	took time.Duration // since the Ask left; the asker sets it
 	held time.Duration // likewise, since the givers were first asked to give these slots up; 0: they were not
@@ -160,6 +161,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 	if !q.Legacy {
 		a.Inventory = inventory
 		a.Farewells = b.openFarewells()
+		a.Up = b.upFor()
 	}
 	return a
 }

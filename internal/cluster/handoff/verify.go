@@ -34,6 +34,7 @@ type verifier struct {
 	everServed    Set                    // see Farewell.Served
 	farewells     []Farewell             // of this node's earlier processes, the latest last
 	heard         []Farewell             // of the other nodes, for open stops
+	start         startWatch             // see awaiting.go
 
 	born     time.Time // when this process began
 	healed   time.Time // when a process last became a member that had been taken for ended
@@ -155,7 +156,7 @@ func (b *Barrier) holdsBack() bool {
 // askPartialAgain returns Asks for the members that held branches back when they last agreed, and own slots now.
 // That may be long ago, and no file is verified until they have agreed in full.
 func (b *Barrier) askPartialAgain() (asks []Ask) {
-	if !b.owning || len(b.pending) > 0 || !b.awaitsFiles() && !b.unrevealed {
+	if !b.owning || len(b.pending) > 0 || (!b.awaitsFiles() && !b.unrevealed && !b.start.awaiting()) {
 		return nil
 	}
 	for _, m := range b.partial {
@@ -229,6 +230,8 @@ func (b *Barrier) revealVerified() {
 			b.setHistory(slot, &h)
 		}
 	}
+
+	b.reviewStart(true)
 }
 
 // Trust serves all that is withheld, on an operator's word that the missing nodes changed nothing.
@@ -258,9 +261,11 @@ func (b *Barrier) verifyAndReveal() {
 func (b *Barrier) tickRoster() {
 	b.accountForDeparted()
 	if len(b.pending) > 0 {
+		b.reviewStart(false)
 		return
 	}
 	b.verifyAndReveal()
+	b.reviewStart(true)
 	if b.serveUnverified && !b.roster.WithholdsAny() {
 		b.closeConfirmed()
 	}

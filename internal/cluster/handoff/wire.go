@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -24,7 +25,7 @@ import (
 //
 //	-RCNOTYET <why>
 //	+READY
-//	OK [<served>] [LONG] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
+//	OK [<served>] [LONG] [UP <ms>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
 //	   [BACKUP <process of the giver> <ranges> ...] [ORPHAN <process of the giver> <ranges> ...]
 //	   [SEALED <ranges> <slot>:<key in base64> ...]
 //
@@ -131,6 +132,9 @@ func (a *Answer) text() string {
 	if a.Long {
 		words = append(words, "LONG")
 	}
+	if a.Up > 0 {
+		words = append(words, "UP", strconv.FormatInt(a.Up.Milliseconds(), 10))
+	}
 	if len(a.Exports) > 0 {
 		words = append(words, "CEDED", "0")
 	}
@@ -212,6 +216,9 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	}
 	if i := slices.Index(words, "SEALED"); i > 0 && i+1 < len(words) {
 		a.InSync = parseInSync(ranges(words[i+1]), words[i+2:])
+	}
+	if i := slices.Index(words, "UP"); i > 0 && i+1 < len(words) {
+		a.Up, _ = time.ParseDuration(words[i+1] + "ms") // without it, this node counts from its own start
 	}
 	a.Long = slices.Contains(words, "LONG")
 	a.Agreed = err == nil

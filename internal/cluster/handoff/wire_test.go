@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -15,6 +16,8 @@ func TestAgreementRoundTrip(t *testing.T) {
 		{},
 		{Served: some},
 		{Long: true},
+		{Up: time.Millisecond},
+		{Up: 90 * time.Hour, Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some}},
 		{Long: true, Served: some, Exports: []ExportedSlots{{Ask: 7, Ranges: some}}},
 		{Served: some, Inventory: &reconcile.Inventory{Now: 9, Parts: []reconcile.Part{{Slot: 5}}}},
 		{Inventory: &reconcile.Inventory{Now: 9}, Farewells: []Farewell{{Self: Peer{nodeID(1), 7}, Served: some,
