@@ -141,6 +141,10 @@ type Options struct {
 	// ServeUnverified serves the entries of a warm file, and lets them fade, even if a node
 	// that is missing may have changed them. By default they are withheld until it is back.
 	ServeUnverified bool
+	// AwaitMembers keeps sessions through a stop of all nodes. Until every node is back, reads and renewals
+	// that miss a key of a class fail with ErrUnavailable, for at most this long after the first node began to
+	// serve. By default they miss.
+	AwaitMembers time.Duration
 	// Weight is the node's share of the slots relative to others; default 1, at most
 	// 100. With OwnsNothing, or any negative weight, it takes none. A weight that was
 	// set at run time and saved in DataDir overrides this field until the field changes.

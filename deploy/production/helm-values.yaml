@@ -2,6 +2,7 @@
 profile: production
 config:
   max-value: 4mb
+  await-members: 20s
   on-message-gap: close
   # Each pod is also a proxy, so the service has one address for any Redis client.
   proxy-addr: ":6379"

@@ -18,6 +18,8 @@ max-value: 4mb
 
 # The node's ID, and the entries that it keeps across a planned restart.
 data-dir: /var/lib/ringcache
+# After a stop of all nodes, a session that may be at one which is not back gets an error instead of a miss, for so long.
+await-members: 20s
 # The console, /metrics and /readyz.
 admin: 127.0.0.1:8500
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -42,6 +43,31 @@ func TestRequestsAllocateNothing(t *testing.T) {
 				t.Errorf("%s, mayWait %v: %v allocations", line, mayWait, n)
 			}
 		}
+	}
+}
+
+// While all nodes start, keys of a class are read under the lock. Only a refusal may allocate.
+func TestHitsAllocateNothingWhileAllNodesStart(t *testing.T) {
+	allocations := allocationsOf(t, func(t *testing.T) func() {
+		n := alone(t, func(o *Options) { o.KeyClasses = []string{"sessions high k*"} })
+		run(t, n, 2, "SET", "k", "value")
+		n.startOfAll.Store(&handoff.Start{Since: n.eng.Now(), Until: n.eng.Now() + 1000, Awaiting: true})
+
+		session := &fakeSession{}
+		w := &resp.Writer{Proto: 2}
+		args := bytes.Fields([]byte("GET k"))
+
+		return func() {
+			w.Buf = w.Buf[:0]
+			n.Exec(session, command.ByID(command.Get), args, w, false)
+			if w.Buf[0] != '$' {
+				t.Errorf("GET has answered %q", w.Buf)
+			}
+		}
+	})
+
+	if allocations != 0 {
+		t.Errorf("%v allocations", allocations)
 	}
 }
 

@@ -108,6 +108,7 @@ func (n *Node) hotCopy(from Session, _ *command.Command, args [][]byte, w *resp.
 		c, ok = n.hotspots.Copy(name)
 	case !mayWait && n.long.Load() > 0:
 		return false
+	case n.mayRefuseMiss(db, key): // a copy could say that the key is absent
 	case n.hotspots.Copied(borrow(name)) && n.gate.Passed() && !n.importing(slot): // the server holds no peer at the gate
 		s := n.startSample(n.detector.Pick(slot), slot)
 		value, deadline, err := n.eng.GetIn(db, slot, key, nil)

@@ -266,6 +266,7 @@ func (n *Node) commit(s Session, t Transaction, slot uint16, tx *engine.Txn, w *
 		w.Error(errExecAbort)
 	case changed:
 		w.NullArray()
+	case n.refusesMissIn(t, tx, w):
 	case exec.Claim(n.eng, tx, t, w):
 		later = n.transact(s, t, slot, tx, w)
 	}

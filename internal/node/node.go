@@ -60,6 +60,8 @@ type Node struct {
 	warm   warmStart
 	gate   *selfcheck.Gate
 
+	startOfAll atomic.Pointer[handoff.Start] // nil at most times: await_members.go
+
 	inPlace inPlace // inplace.go
 
 	// Views: view.go, compare.go.
@@ -241,6 +243,7 @@ func (n *Node) openHandoff() {
 		KeepCopies: o.KeepsCopies(), HoldsCopies: n.copies.holdsCopies, Missed: n.copies.missedByCopies,
 		Steady: n.copies.isSteady, Moves: n.transfer, Peers: n.speeds,
 		Linked: func() bool { return n.twins.Active() }, Census: n.losses.noteCensus})
+	n.barrier.WatchStart(o.AwaitMembers, n.noteStart)
 	n.inspector = missreason.NewInspector(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()
 	n.copies.open(n)

@@ -166,9 +166,9 @@ func (n *Node) get(s Session, slot uint16, key []byte, w *resp.Writer) bool {
 }
 
 // read appends a key's value to dst by an optimistic read, and returns its deadline. It returns
-// ErrNotServing if the node does not serve the slot or is still importing it.
+// ErrNotServing if the node does not serve the slot, is still importing it, or might refuse a miss.
 func (n *Node) read(db dbkey.DB, slot uint16, key, dst []byte) ([]byte, int64, error) {
-	if n.importing(slot) {
+	if n.importing(slot) || n.mayRefuseMiss(db, key) {
 		return nil, 0, errs.ErrNotServing
 	}
 	s := n.startSample(n.detector.Pick(slot), slot)
@@ -220,6 +220,10 @@ func (n *Node) lockAndRun(r *request) outcome {
 	if n.overtakes(r) {
 		tx.Unlock()
 		return r.putOff()
+	}
+	if n.refusesMiss(r, tx) {
+		tx.Unlock()
+		return answered
 	}
 	r.onLoop = !r.mayWait
 	if n.protect.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) {
@@ -311,7 +315,10 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 
 // under runs a command in a slot that the caller has locked, and unlocks it.
 func (n *Node) under(s Session, db dbkey.DB, cmd *command.Command, args [][]byte, slot uint16, tx *engine.Txn, w *resp.Writer) {
-	n.run(&request{session: s, cmd: cmd, args: args, slot: slot, db: db, w: w}, tx)
+	r := request{session: s, cmd: cmd, args: args, slot: slot, db: db, w: w}
+	if !n.refusesMiss(&r, tx) {
+		n.run(&r, tx)
+	}
 	tx.Unlock()
 }
 

@@ -43,6 +43,7 @@ type Values struct {
 	AcceptedSecrets            []string
 	DataDir, WarmDir           string
 	ServeUnverified            bool
+	AwaitMembers               time.Duration
 	Weight                     float64
 	JoinSteps                  int
 	MissBudget                 float64
@@ -253,6 +254,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "in a restart in place, hand the slots to the other members first, as on SIGTERM; requests then do not wait for the node, but the restart takes longer, and a full cluster can lose cold keys"},
 		{Name: "serve-unverified", Default: "off", Example: "on", Kind: toggle(&v.ServeUnverified),
 			Usage: "serve the entries of a warm file for five to ten minutes even if a missing node may have changed them; by default they are withheld until it is back"},
+		{Name: "await-members", Default: "0", Example: "20s", Kind: duration(&v.AwaitMembers, 0, 10*time.Minute), UnlessSame: "after a stop of all, some nodes let sessions miss sooner than others",
+			Usage: "after a stop of all nodes, reads and renewals that miss a key of a class get RCSTARTING until every node is back, for at most this long after the first began to serve; with 0 they miss, which ends sessions"},
 		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy), serverDefault: true, UnlessSame: evictsByNode,
 			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows the older setting classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
 		{Name: "key-classes", Example: "sessions high session:* cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses), UnlessSame: followsOwnRules,

@@ -22,6 +22,7 @@ const (
 	Busy        = "RCBUSY"
 	Late        = "RCLATE"
 	NoCopy      = "RCNOCOPY"
+	Starting    = "RCSTARTING"
 	TooLarge    = "RCTOOLARGE"
 	Unavailable = "RCUNAVAILABLE"
 	Upgrade     = "RCUPGRADE"
@@ -90,6 +91,9 @@ var table = []row{
 	{code: Late, err: errs.ErrUnavailable, verdict: Rejected, words: regexp.MustCompile(`^the command may have waited`),
 		advice: "The write may have [waited through a failover](failures.md#commands-that-waited), and was not executed. " +
 			"Send it again if it is still wanted."},
+	{code: Starting, err: errs.ErrUnavailable, verdict: Rejected, words: regexp.MustCompile(`^the nodes are starting`),
+		advice: "All nodes were stopped, and the key may be at one that is [not back yet](../operate/production.md#a-start-of-all-nodes). " +
+			"Nothing was executed. Try again later, and do not take it for a miss."},
 	{code: Busy, err: errs.ErrUnavailable, advice: "Connection buffers are full. Retry later, or read replies faster."},
 	{code: TooLarge, err: errs.ErrTooLarge,
 		advice: "The request or its reply exceeds [`max-value`](limits.md#large-values) or another [limit](limits.md#requests)."},

@@ -3,6 +3,7 @@ package engine
 import (
 	"iter"
 	"math"
+	"slices"
 )
 
 // A slot can withhold the entries that were written before a time: they may be out of date, and
@@ -59,6 +60,37 @@ func (s *shard) clearWithheld(m *mutation) {
 		s.closeWindow(s.e.place(slot))
 		s.setWithheld(s.slot(slot), 0)
 	}
+}
+
+// MissesUnchanged tells whether clients find no entry at a key although, for all that the change log knows, none of them
+// has changed it since a time. Like Glance, it leaves no trace.
+func (t *Txn) MissesUnchanged(key []byte, since int64) bool {
+	t.turn(key)
+	t.check()
+
+	l, _, _ := t.s.alive(t.slot, t.tag, t.hash(key), key, t.now)
+	if l != 0 { // any change would have removed an entry that is withheld
+		return t.s.withholds(t.slot, t.db, key)
+	}
+
+	return !t.s.changedSince(t.slot, t.db, key, since)
+}
+
+// changedSince tells whether the log has a change of a key, or a flush or a purge that covers it.
+func (s *shard) changedSince(slot uint16, db DB, key []byte, since int64) bool {
+	if s.log.unlisted == nil {
+		return false
+	}
+
+	i := s.e.place(slot)
+	bulk := Changes{Flushed: s.log.flushed[i]}
+	if s.log.dbs != nil {
+		bulk.FlushedDBs = s.log.dbs[i]
+	}
+	purged := func(p Purge) bool { return p.At >= since && p.Covers(db, key) }
+
+	return s.log.lastChange(i, fingerprintOf(db, key), s.e.now()).At >= since || bulk.FlushOf(db) >= since ||
+		slices.ContainsFunc(s.log.purgesOf(i), purged)
 }
 
 // DropWithheld removes the entries that a slot withholds.

@@ -1,0 +1,31 @@
+package exec
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+func TestReadsAndRenewalsAreToldFromOtherCommands(t *testing.T) {
+	eng, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 5_000_500 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer eng.Close()
+
+	for want, lines := range map[bool][]string{
+		true: {"GET k", "OBJECT FREQ k", "PERSIST k", "GETEX k PXAT 1", "EXPIRE k 1", "EXPIRE k soon", "EXPIREAT k 5001", "PEXPIREAT k 5000501",
+			"HEXPIRE k 1 FIELDS 1 f", "HPEXPIREAT k 5000501 FIELDS 1 f", "HPERSIST k FIELDS 1 f", "RING META k mg - v T30", "RING META k me -"},
+		false: {"SET k v NX", "GETDEL k", "GETSET k v", "INCR k", "EVAL_RO s 1 k", "EXPIRE k 0", "PEXPIRE k -1", "EXPIREAT k 5000",
+			"PEXPIREAT k 5000500", "HEXPIRE k 0 FIELDS 1 f", "HEXPIREAT k 5000 FIELDS 1 f", "RING META k mg - N30", "RING META k md -", "RING LATCH k"},
+	} {
+		for _, line := range lines {
+			args := bytes.Fields([]byte(line))
+			if got := ReadsOrRenews(eng, command.Lookup(args[0]), args); got != want {
+				t.Errorf("%s: %v, want %v", line, got, want)
+			}
+		}
+	}
+}
