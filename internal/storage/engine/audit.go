@@ -122,9 +122,13 @@ func (s *shard) auditUncompared(m *mutation) {
 func (t *Txn) Unaudited() { t.unaudited, t.special = true, true }
 
 // Outdate tells the Auditor that a command is meant to replace or remove the value of key, although
-// there may be none here.
+// there may be none here. One that is withheld goes, or it would be served once its file is verified.
 func (t *Txn) Outdate(key []byte) {
 	t.turn(key)
+	if t.s.withholding.Load() != 0 {
+		m := t.mutation(byClient, EventDelete, key)
+		t.s.clearWithheld(&m)
+	}
 	if t.s.audit != nil {
 		m := t.mutation(byClient, EventDelete, key)
 		t.s.auditMutation(&m, 0)
