@@ -13,6 +13,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 const (
@@ -47,13 +48,21 @@ type outage struct {
 
 // noteFailure records a failed read or lease.
 func (r *Runtime) noteFailure(l *lookup) {
-	if errors.Is(l.err, errs.ErrClosed) {
+	if errors.Is(l.err, errs.ErrClosed) || refusesOneKey(l.err) {
 		return
 	}
 	r.outages.note(l)
 	if l.down() {
 		r.noteDown(l.node, l)
 	}
+}
+
+// refusesOneKey tells whether a node that is well has only declined to call a key absent. Taking that for an
+// outage would ration the loads of all other keys, and put their hits in doubt.
+func refusesOneKey(err error) bool {
+	var reply interface{ Code() string }
+
+	return errors.As(err, &reply) && reply.Code() == replycode.Starting
 }
 
 func (o *outages) note(l *lookup) {
