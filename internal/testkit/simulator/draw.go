@@ -54,6 +54,7 @@ func Draw(seed uint64) Script {
 
 	if seed%18 == 16 {
 		d.drawBlackouts()
+		d.addReboot(seed)
 		return d.script
 	}
 

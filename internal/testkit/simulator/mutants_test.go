@@ -24,6 +24,30 @@ type mutant struct {
 
 var mutants = []mutant{
 	{
+		name:    "a renewal runs although its key is in a file that is not back",
+		file:    "../storage/exec/lookups.go",
+		right:   "return !hasPassed(",
+		wrong:   "return false && !hasPassed(",
+		script:  "sessions-in-a-start-of-all",
+		finding: "lost",
+	},
+	{
+		name:    "the refusals end before the last file is merged",
+		file:    "handoff/awaiting.go",
+		right:   "settled && b.hasHeardAllOut() && ",
+		wrong:   "",
+		script:  "sessions-in-a-start-of-all",
+		finding: "lost",
+	},
+	{
+		name:    "the refusals go on when all nodes are back",
+		file:    "handoff/awaiting.go",
+		right:   "awaiting = false",
+		wrong:   "",
+		script:  "sessions-in-a-start-of-all",
+		finding: "untrue",
+	},
+	{
 		name:    "a silent node passes for one that has ended",
 		file:    "../node/restart.go",
 		right:   "membership.Dead && snap.Members[i].Refused",

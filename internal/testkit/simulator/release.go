@@ -18,6 +18,7 @@ func (w *world) newerOptions(o *node.Options, m *machine) {
 	if w.classes {
 		o.KeyClasses = []string{"checked high * quota=12%", "cold high cold:* quota=3%"}
 	}
+	w.awaitMembers(o)
 	if w.takesOverQuickly(m) {
 		o.TakeoverAfter = takeoverAfter
 		o.SteadyAfter = steadyAfter

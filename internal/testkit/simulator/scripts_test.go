@@ -62,7 +62,7 @@ func runScripts(t *testing.T, paths []string) {
 				t.Error("the script has compressed nothing")
 			}
 			for _, a := range s { // these have conditions of their own, and a script would pass without them
-				if slices.Contains([]string{"blackout", "job", "trip", "swamp", "strand", "outrun", "blip", "relapse"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
+				if slices.Contains([]string{"blackout", "reboot", "job", "trip", "swamp", "strand", "outrun", "blip", "relapse"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
 					t.Errorf("%s did nothing", a)
 				}
 			}

@@ -31,6 +31,7 @@ var verbs = map[string]verb{
 	"link":     {"add|pause|resume|remove", 1, (*world).changeLink},
 
 	"blackout": {"NODE [by=kill|silent|cut|respawn|away|unsaved] [after=DURATION] [apart=DURATION] [save=yes|no] [empty=yes|no]", 1, (*world).blackOut},
+	"reboot":   {"SITE [by=term|keep] [apart=DURATION] [gap=DURATION]", 1, (*world).reboot},
 
 	"backup":   {"NODE", 1, (*world).backUp},
 	"rollback": {"NODE", 1, (*world).rollBack},

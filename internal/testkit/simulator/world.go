@@ -72,6 +72,7 @@ type world struct {
 	rebuild  string // replica-rebuild
 	takeover string // see takesOverQuickly
 	classes  bool   // all keys have a class, and only the cold ones exceed their quota
+	awaits   bool   // await-members, which the first reboot turns on
 	compress string // when nodes compress; "": never
 	warmRate int
 	linkable bool // the nodes have a link secret
