@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -46,7 +45,7 @@ func (n *Node) mayRefuseMiss(db dbkey.DB, key []byte) bool {
 
 // refusesMiss answers a request with an error if it is a read or a renewal of a key that may still arrive.
 func (n *Node) refusesMiss(r *request, tx *engine.Txn) bool {
-	return n.startOfAll.Load() != nil && n.refuseInStart(tx, r.db, r.cmd, r.args, r.w, nil)
+	return n.startOfAll.Load() != nil && n.refuseInStart(r, tx, nil)
 }
 
 // refusesMissIn is refusesMiss for a transaction, which is refused as a whole.
@@ -61,7 +60,7 @@ func (n *Node) refusesMissIn(t Transaction, tx *engine.Txn, w *resp.Writer) bool
 
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
-		if n.refuseInStart(tx, t.DB(i), cmd, args, w, written) {
+		if n.refuseInStart(&request{db: t.DB(i), cmd: cmd, args: args, w: w}, tx, written) {
 			return true
 		}
 		if !cmd.MayWrite() || exec.ReadsOrRenews(n.eng, cmd, args) {
@@ -78,27 +77,27 @@ func (n *Node) refusesMissIn(t Transaction, tx *engine.Txn, w *resp.Writer) bool
 
 // refuseInStart writes the refusal of a command, if it is due. written has the names of keys that will
 // have been changed before the command runs.
-func (n *Node) refuseInStart(tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][]byte, w *resp.Writer, written map[string]bool) bool {
+func (n *Node) refuseInStart(r *request, tx *engine.Txn, written map[string]bool) bool {
 	start := n.startOfAll.Load()
 	if start == nil {
 		return false
 	}
 
 	left := start.Until - n.eng.Now()
-	if left <= 0 || !exec.ReadsOrRenews(n.eng, cmd, args) {
+	if left <= 0 || !exec.ReadsOrRenews(n.eng, r.cmd, r.args) {
 		return false
 	}
 
-	tx.Select(db)
+	tx.Select(r.db)
 	var room [32]int
 
-	for _, k := range cmd.AppendKeys(room[:0], args) {
-		key := args[k]
-		if !n.eng.InHighClass(db, key) || !mayArrive(tx, key, start) || written[string(dbkey.Name(db, key))] {
+	for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
+		key := r.args[k]
+		if !n.eng.InHighClass(r.db, key) || !mayArrive(tx, key, start) || written[string(dbkey.Name(r.db, key))] {
 			continue
 		}
 
-		w.Error(replycode.Starting + " the nodes are starting, and the key may be in the file of one of them; nothing was executed, " +
+		r.w.Error(replycode.Starting + " the nodes are starting, and the key may be in the file of one of them; nothing was executed, " +
 			"try again; await-members ends this within " + strconv.FormatInt((left+999)/1000, 10) + "s")
 
 		return true
