@@ -55,7 +55,7 @@ func TestRefusalInAStartOfAllIsPassedOnAtOnce(t *testing.T) {
 			t.Errorf("the refusals took %v", took)
 		}
 
-		for range 30 { // the key gets hot, and the proxy asks for a copy of it
+		for range 30 { // the key gets hot, and the near cache fetches it
 			if replies := c.do(strings.Repeat("GET sess:1;", 300)); strings.Contains(replies, "nil") {
 				t.Fatal("a hot session reads as absent")
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 func underFade(o *node.Options) {
@@ -170,6 +171,21 @@ func TestFlushedKeysAnswerNormallyInAStartOfAll(t *testing.T) {
 
 		c.want("a", "FLUSHDB", "OK")
 		c.want("a", "GET sess:1", "nil")
+	})
+}
+
+func TestHotSessionIsNotCopiedAsAbsentInAStartOfAll(t *testing.T) {
+	withSessions(t, nil, func(c *rebooted) {
+		c.term("a", "b", "c")
+		c.startApart(0, "a")
+
+		for key, copied := range map[string]bool{"page": true, "sess:1": false} {
+			wantText(c.t, c.Do("a", "RING", "HOT", "RULE", "SET", key+" pin level=2"), "OK")
+			pass(time.Second)
+			if reply := c.do("a", "HOTKEYS COPY "+key); (reply != "-"+replycode.NoCopy) != copied {
+				c.t.Errorf("the copy of %s is %q", key, reply)
+			}
+		}
 	})
 }
 
