@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -271,11 +272,12 @@ func (x *absence) comeBack(by string) {
 func (x *absence) upset(standIns []*process) {
 	w := x.w
 	victim := w.processes([]string{x.victim.name})[0]
+	victim.importsLate.Store(x.options["upset"] == "import")
 	isMidway := func() bool {
 		if x.options["upset"] == "agreement" {
 			return slices.ContainsFunc(standIns, func(p *process) bool { return p.lostAgreement.Load() })
 		}
-		return victim.node.Transfer().Open()
+		return victim.node.Transfer().WindowsOpen() >= upsetImports
 	}
 	for end := time.Now().Add(replacedWithin); !isMidway() && time.Now().Before(end); {
 		pass(time.Millisecond)
@@ -287,6 +289,7 @@ func (x *absence) upset(standIns []*process) {
 	pinned := Act{Words: []string{x.others[0], "0-16383"}}
 	w.pin(pinned)
 	pass(lastWordWithin)
+	victim.importsLate.Store(false)
 	for _, p := range standIns {
 		p.losesAgreement.Store(false)
 	}
@@ -295,5 +298,16 @@ func (x *absence) upset(standIns []*process) {
 	w.unpin(pinned)
 }
 
-// upsetReturns counts the times that upset has met its moment.
-const upsetReturns = "returns that a View has upset"
+// delayImport holds a request for entries back. In virtual time, an import would be over before any View could change.
+func (p *process) delayImport(request []byte) {
+	if p.importsLate.Load() && bytes.Contains(request, []byte("RC.BATCH")) {
+		pass(lastWordWithin)
+	}
+}
+
+const (
+	// upsetReturns counts the times that upset has met its moment.
+	upsetReturns = "returns that a View has upset"
+	// upsetImports is so many slots that some are sure to have renewed sessions.
+	upsetImports = 20
+)

@@ -146,8 +146,8 @@ var mutants = []mutant{
 	{
 		name:    "an overflow discards the copies of its slots",
 		file:    "replica/overflow.go",
-		right:   "return keys.has(fingerprint)",
-		wrong:   "return keys.has(fingerprint) || true",
+		right:   "return keys.Has(fingerprint)",
+		wrong:   "return keys.Has(fingerprint) || true",
 		script:  "crash-during-a-burst",
 		finding: "lost",
 	},
@@ -228,7 +228,7 @@ var mutants = []mutant{
 		file:    "transfer/slots.go",
 		right:   "r = r.Without(f)",
 		wrong:   "if r = r.Without(f); f.Only != nil { return nil }",
-		script:  "away-twice",
+		script:  "away-and-upset",
 		finding: "lost",
 	},
 	{
@@ -269,7 +269,7 @@ var mutants = []mutant{
 		right:   "b.attachLags(&given)",
 		wrong:   "",
 		script:  "away-without-weight",
-		finding: "old",
+		finding: "lost",
 	},
 	{
 		name:    "a warm file does not tell what its copies have missed",
@@ -293,7 +293,7 @@ var mutants = []mutant{
 		right:   "c.streams.Settled(serving)",
 		wrong:   "",
 		script:  "save-just-after-waking",
-		finding: "lost",
+		finding: "old",
 	},
 }
 

@@ -52,6 +52,8 @@ type process struct {
 	lostAgreement  atomic.Bool
 	lagsInAll      atomic.Bool // not only in its copies
 
+	importsLate atomic.Bool // see absence.upset
+
 	killed chan struct{} // closed when it has crashed
 	done   chan struct{} // closed when it has ended
 
