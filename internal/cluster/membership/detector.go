@@ -60,6 +60,8 @@ type detector struct {
 	dials   int                       // in flight
 
 	lastTick, pausedAt   time.Time
+	answeredAt           time.Time // when any peer last did
+	reconnectedAt        time.Time // when one did under the mass guard, after none had for the hold-down
 	nextRejoin           time.Time
 	rejoinTurn           int
 	guard                guardState
@@ -99,6 +101,7 @@ type peer struct {
 	fails     int // own dials failed in a row
 	silent    bool
 	failSince time.Time
+	failStart time.Time   // of the last of those dials
 	refusals  []time.Time // at most refusalProof, within refusalWindow
 	outAt     time.Time   // when another member last said that it has dropped this peer
 	reports   map[topology.NodeID]time.Time
@@ -310,6 +313,7 @@ func (p *detector) dialFailed(now time.Time, q *peer, ev event) {
 		if q.fails == 1 {
 			q.failSince = ev.started
 		}
+		q.failStart = ev.started
 		q.silent = ev.result == dialSilent
 	})
 	p.sendHints(now, q)
@@ -399,8 +403,10 @@ func (p *detector) checkSilence(now time.Time, q *peer) {
 	}
 }
 
+// mayConvictSilent demands a failed dial from after this node's own last cut. The first answer after a cut ends the
+// mass guard, while the dials of the other peers are still lost.
 func (p *detector) mayConvictSilent(now time.Time, q *peer) bool {
-	return p.trustsSilence(now) && !p.spares(q)
+	return p.trustsSilence(now) && !p.spares(q) && !q.failStart.Before(p.reconnectedAt)
 }
 
 func (p *detector) spares(q *peer) bool { return p.spared != nil && p.spared(q.member.ID) }
@@ -459,6 +465,11 @@ func (p *detector) heard(now time.Time, q *peer) {
 // acquit drops the evidence against q. If memberlist still reports it dead, the hold-down
 // restarts and ends with another dial.
 func (p *detector) acquit(now time.Time, q *peer) {
+	if p.guard == guardHolding && now.Sub(p.answeredAt) > p.hold {
+		p.reconnectedAt = now
+	}
+	p.answeredAt = now
+
 	p.change(q, func() {
 		q.forgetFailures()
 		q.lastGood, q.lastSeen = now, now
