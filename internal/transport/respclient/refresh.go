@@ -32,6 +32,8 @@ type refreshState struct {
 	hint    string    // the node to ask first: a redirect just named it
 	running *promise  // nil between refreshes
 	next    *promise  // kept by the refresh that starts next
+
+	replaced replacedNodes // not under mu
 }
 
 // promise is the outcome of one refresh; err is set before done is closed.
@@ -205,12 +207,14 @@ func (r *Router) candidates(hint string) []*endpoint {
 
 // answer is what one node said.
 type answer struct {
+	from  *endpoint
 	table *Table
 	err   error
 }
 
 // refreshOnce asks one node after the other, the next one as soon as one fails
 // or stays silent for a moment, and publishes the first table that comes.
+// One that may be a replaced node's own waits for the members: see replaced.go.
 func (r *Router) refreshOnce(hint string) error {
 	ctx, cancel := context.WithTimeout(r.ctx, refreshTimeout)
 	var wg sync.WaitGroup
@@ -222,30 +226,38 @@ func (r *Router) refreshOnce(hint string) error {
 	stagger := time.NewTimer(refreshStagger)
 	defer stagger.Stop()
 	var faults []error
+	doubt := newDoubtfulTable(old, list)
 	for next, open := 0, 0; ; {
 		if next < len(list) {
 			e := list[next]
 			wg.Go(func() {
 				t, err := r.askTable(ctx, e)
-				answers <- answer{t, err}
+				answers <- answer{e, t, err}
 			})
 			next, open = next+1, open+1
 			stagger.Reset(refreshStagger)
 		}
 		select {
 		case a := <-answers:
-			if a.err == nil {
+			if a.err == nil && !r.refresh.replaced.doubts(a.from.addr, old, a.table, time.Now()) {
 				r.publish(old, a.table)
 				return nil
 			}
+			if doubt.settledBy(a) {
+				r.publish(old, doubt.table)
+				return nil
+			}
 			open--
-			if len(faults) < 3 {
+			if a.err != nil && len(faults) < 3 {
 				faults = append(faults, a.err)
 			}
 			if open == 0 && next == len(list) {
 				return fmt.Errorf("%w: %w", errs.ErrNoSeed, errors.Join(faults...))
 			}
 		case <-stagger.C:
+		case <-doubt.overdue:
+			r.publish(old, doubt.table)
+			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", errs.ErrNoSeed, errors.Join(append(faults, endError(ctx, "", true))...))
 		}
@@ -259,6 +271,7 @@ func (r *Router) publish(old, fresh *Table) {
 	fresh = fresh.carry(old, now)
 	r.table.Store(fresh)
 	r.mu.Unlock()
+	r.refresh.replaced.note(now, fresh, time.Now())
 	r.dropConns(now, fresh)
 }
 

@@ -170,6 +170,7 @@ func NewRouter(o RouterOptions) (*Router, error) {
 	r.lag.ctx = r.ctx
 	r.table.Store(&Table{})
 	r.refresh.next = newPromise()
+	r.refresh.replaced = replacedNodes{}
 	r.retries.fill()
 	for _, s := range o.Seeds {
 		e, err := r.pool.endpoint(s)
