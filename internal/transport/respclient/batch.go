@@ -43,6 +43,7 @@ func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 		b.ops[i] = first
 		b.ops[i].request, b.ops[i].slot, b.ops[i].read = q.Bytes, q.Slot, q.Read
 		all[i] = i
+		r.tellLocal(q.Slot)
 	}
 	b.run(all)
 	for i := range b.out {

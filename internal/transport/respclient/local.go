@@ -13,6 +13,8 @@ type Local struct {
 	Addr string // as the table names it
 	// Execute answers a request. After false, that goes over a connection after all.
 	Execute func(context.Context, LocalRequest) (v resp.Value, done bool, err error)
+	// OnKeys, if set, is called for each request with a slot, whichever node gets it. It must not block.
+	OnKeys func()
 }
 
 // LocalRequest is what a connection would have carried.
@@ -25,6 +27,13 @@ type LocalRequest struct {
 
 // IsLocal tells whether an address is that of RouterOptions.Local.
 func (r *Router) IsLocal(addr string) bool { return r.o.Local != nil && r.o.Local.Addr == addr }
+
+// tellLocal lets the node in this process know that it has a client.
+func (r *Router) tellLocal(slot int) {
+	if local := r.o.Local; local != nil && local.OnKeys != nil && slot >= 0 {
+		local.OnKeys()
+	}
+}
 
 // attemptLocally is attempt at the node in this process.
 func (r *Router) attemptLocally(ctx context.Context, o *op, req []byte) (res Result, done bool) {

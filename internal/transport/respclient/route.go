@@ -60,6 +60,7 @@ func (r *Router) Call(ctx context.Context, q Request) Result {
 	if ctx.Err() != nil {
 		return Result{Err: endError(ctx, "", false)}
 	}
+	r.tellLocal(q.Slot)
 	o := r.newOp(ctx, q)
 	for {
 		res := r.attempt(ctx, &o, q.Bytes)
