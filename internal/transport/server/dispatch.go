@@ -204,6 +204,8 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 		s.srv.MakeRoom(len(args) * argWork)
 	}
 	switch {
+	case s.holdsKeys(cmd, args):
+		done = s.mayWait
 	case s.stale && !s.fresh(cmd, args), len(args) > maxLoopArgs && !s.mayWait:
 		done = false
 	case s.holdsLate(cmd, args):

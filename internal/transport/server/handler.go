@@ -15,7 +15,7 @@ import (
 // session come in order, from the goroutine that drives it. Arguments are borrowed until the call
 // returns. A panic closes the session.
 //
-// An event loop serves many sessions, so only AwaitFresh and calls with mayWait set may block.
+// An event loop serves many sessions, so only AwaitFresh, AwaitKeys and calls with mayWait set may block.
 // Without mayWait, a call that would block returns false and has no effect; the server repeats it
 // with mayWait on a worker goroutine, before the session's next command.
 type Handler interface {

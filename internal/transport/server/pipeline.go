@@ -118,6 +118,9 @@ func (s *Session) executeIn(slot uint16, args [][]byte, size int) bool {
 	if cmd == nil || (!oneKey[cmd.ID] && !hasLoneKey(cmd, args)) || !cmd.ArityOK(len(args)) || s.hasDeferred() || s.isDisabled(cmd) {
 		return false
 	}
+	if guard := s.srv.o.KeyGuard; guard != nil && !guard.AdmitKeys() {
+		return false
+	}
 	s.mark, s.lastSeen, s.skip, s.timer.ran, w.Deferrable = len(w.Buf), cmd, false, true, !s.peer
 	if !s.srv.store.ExecIn(slot, s, cmd, args, w) {
 		return false
@@ -135,7 +138,7 @@ func (s *Session) executeIn(slot uint16, args [][]byte, size int) bool {
 // oneKey marks the commands whose first argument is their only key, and that any client may send.
 var oneKey = func() (set [command.NumCommands]bool) {
 	for _, c := range command.All() {
-		set[c.ID] = brief[c.ID] && c.FirstKey == 1 && !c.Conn && c.Subs == nil && !c.Flags.Has(command.Internal)
+		set[c.ID] = brief[c.ID] && c.FirstKey == 1 && c.TakesKeys() && !c.Conn && c.Subs == nil && !c.Flags.Has(command.Internal)
 	}
 	return set
 }()

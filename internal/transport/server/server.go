@@ -42,6 +42,8 @@ type Options struct {
 	MoreListeners []net.Listener
 	// Handler is required.
 	Handler Handler
+	// KeyGuard hears of commands on keys. The default is the Handler, if it is one.
+	KeyGuard KeyGuard
 	// Relay is set if the Handler defers replies; InFlight then bounds those of one
 	// session. Default 1,024.
 	Relay    Relay
@@ -258,6 +260,9 @@ func New(o Options) (*Server, error) {
 		realClock:      realClock,
 	}
 	s.store, _ = o.Handler.(Store)
+	if o.KeyGuard == nil {
+		s.o.KeyGuard, _ = o.Handler.(KeyGuard)
+	}
 	s.late.open(o.Handler)
 	s.errands, _ = o.Handler.(Errands)
 	if o.Ledger != nil {
