@@ -24,7 +24,7 @@ const maxBatch = 64
 
 // Get returns a copy of the value, or ErrNotFound.
 func (n *Node) Get(ctx context.Context, key string) ([]byte, error) {
-	if err := n.gate.Wait(ctx); err != nil {
+	if _, err := n.gate.Enter(ctx); err != nil {
 		return nil, err
 	}
 	if v, _, err := n.read(0, ring.SlotString(key), []byte(key), nil); !errors.Is(err, errs.ErrNotServing) {
@@ -124,7 +124,7 @@ func (n *Node) Incr(ctx context.Context, key string, delta int64) (int64, error)
 // GetMany returns the values that exist. If some keys could not be fetched, they are missing too
 // and the error says why.
 func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, error) {
-	if err := n.gate.Wait(ctx); err != nil {
+	if _, err := n.gate.Enter(ctx); err != nil {
 		return map[string][]byte{}, err
 	}
 	out := make(map[string][]byte, len(keys))
