@@ -39,7 +39,7 @@ type health struct {
 
 // Register implements service.Service.
 func (h *health) Register(r *service.Registry) {
-	r.MemberCommand(func(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) { h.ping(len(args) > 1, w) }, command.RCPing)
+	r.MemberCommand(h.answerPing, command.RCPing)
 	r.Hook(service.Hooks{RunWithServer: h.checkLoop})
 	if h.n.o.SteadyAfter > 0 {
 		r.Hook(service.Hooks{Run: func() { h.steadiness.run(h.n) }})
@@ -72,37 +72,53 @@ func (n *Node) AwaitFresh() { _ = n.gate.Wait(n.ctx) }
 
 // gateLoop keeps the gate open until the node closes.
 func (n *Node) gateLoop() {
-	n.gate.Run(n.ctx, func() (int, bool) {
-		p := n.pub.Load()
-		return p.view.Len(), p.suspects()
-	}, n.recheck)
+	n.gate.Run(n.ctx, selfcheck.Node{Cluster: n.clusterForGate, Recheck: n.recheck, Check: n.checkPlace})
+}
+
+func (n *Node) clusterForGate() selfcheck.Cluster {
+	p := n.pub.Load()
+
+	return selfcheck.Cluster{Members: p.view.Len(), Suspects: p.suspects(), Dropped: n.views.dropped.any()}
 }
 
 // recheck asks the members for this node's slots, and waits until all agree or one objects.
 func (n *Node) recheck(stood, isolated time.Duration) {
+	ctx, cancel := context.WithTimeout(n.ctx, selfcheck.RecheckWait)
+	defer cancel()
+
+	before := n.barrier.Counts().Suspensions
+	n.beginRecheck(stood, isolated)
+	await.Until(ctx, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
+	if n.barrier.Counts().Suspensions > before {
+		n.logReplaced("stood_still", stood)
+	}
+}
+
+// beginRecheck does not wait for the members. Without a standstill, the cause is a cut.
+func (n *Node) beginRecheck(stood, isolated time.Duration) {
 	n.health.steadiness.stood.Add(int64(stood))
 
 	switch {
 	case n.front == nil:
 	case stood > 0:
 		n.front.StoodStill(stood)
-	default:
+	case isolated > 0:
 		n.wg.Go(func() { n.afterIsolation(isolated) }) // ends within witnessWait
 	}
 
-	ctx, cancel := context.WithTimeout(n.ctx, selfcheck.RecheckWait)
-	defer cancel()
-	before := n.barrier.Counts().Suspensions
+	if stood == 0 {
+		n.conns.Reconnect()
+	}
 	n.barrier.Recheck(stood)
-	n.gate.Note()
 	if stood > 0 {
+		n.gate.Note()
 		n.eng.AwaitHolds() // a script that is still running must store its writes behind the closed gate: late.go
 	}
-	await.Until(ctx, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
-	if n.barrier.Counts().Suspensions > before {
-		n.log.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",
-			"stood_still", stood.Round(time.Millisecond).String())
-	}
+}
+
+func (n *Node) logReplaced(how string, lasted time.Duration) {
+	n.log.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",
+		how, lasted.Round(time.Millisecond).String())
 }
 
 // pings counts those that look at the data.
@@ -113,6 +129,16 @@ type pings struct {
 
 // maxPings bounds the pings that wait for a shard.
 const maxPings = 8
+
+// answerPing holds the probe by which a member would take this node back, until an isolated node has asked for its slots.
+func (h *health) answerPing(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
+	probe := len(args) > 1
+	if m := h.n.membership(); probe && m != nil {
+		h.n.gate.Probed(h.n.ctx, func() { m.Check(from) }) // it can ask only those that are in its View
+	}
+
+	h.ping(probe, w)
+}
 
 // ping answers RC.PING, with data only after it has held one slot, another one each
 // time. A shard that is held by a script or a long transaction is no trouble.

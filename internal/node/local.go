@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -15,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/sdk/embedded"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
+	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 // This file lets routers of this process reach the node without a connection.
@@ -41,7 +43,7 @@ func (n *Node) local() *respclient.Local {
 		addr = noAddr
 	}
 
-	return &respclient.Local{Addr: addr, Execute: n.executeLocally}
+	return &respclient.Local{Addr: addr, Execute: n.executeLocally, OnKeys: func() { n.gate.UseKeys() }}
 }
 
 // Alone tells whether the node can have no other members.
@@ -61,7 +63,8 @@ func (n *Node) reportLocally(client uint64, db int, counts []hotkey.Count) []hot
 
 // getLocally is embedded.Node.Get.
 func (n *Node) getLocally(ctx context.Context, slot uint16, key string) (value []byte, done bool) {
-	if ctx.Err() != nil || n.protect.Applies(key) || n.gate.Wait(ctx) != nil {
+	// A secluded node is left to executeLocally, which knows the client's timeout.
+	if !n.gate.UseKeys() || ctx.Err() != nil || n.protect.Applies(key) || n.gate.Wait(ctx) != nil {
 		return nil, false
 	}
 
@@ -85,12 +88,13 @@ func (n *Node) executeLocally(ctx context.Context, q respclient.LocalRequest) (v
 
 	ctx, cancel := context.WithDeadline(ctx, q.Until)
 	defer cancel()
-	admitted, err := n.gate.Enter(ctx)
+	cmd := command.Lookup(args[0])
+	admitted, err := n.admitLocally(ctx, cmd, args)
 	if err != nil {
 		return v, true, err
 	}
 
-	r := &request{ctx: ctx, cmd: command.Lookup(args[0]), args: args, w: &resp.Writer{Proto: 3}, db: dbkey.DB(q.DB), mayWait: true,
+	r := &request{ctx: ctx, cmd: cmd, args: args, w: &resp.Writer{Proto: 3}, db: dbkey.DB(q.DB), mayWait: true,
 		admitted: admitted}
 	switch {
 	case q.DB >= n.Databases():
@@ -104,6 +108,15 @@ func (n *Node) executeLocally(ctx context.Context, q respclient.LocalRequest) (v
 
 	v, err = parseReply(r.w.Buf)
 	return v, true, err
+}
+
+// admitLocally waits at the gate. Only a command on keys counts there, and waits for the check of a secluded node.
+func (n *Node) admitLocally(ctx context.Context, cmd *command.Command, args [][]byte) (selfcheck.Stamp, error) {
+	if cmd != nil && server.OnKeys(cmd, args) {
+		return n.gate.Enter(ctx)
+	}
+
+	return 0, n.gate.Wait(ctx)
 }
 
 // decodeCommand decodes a command that this process has encoded. The engine limits the sizes.

@@ -171,7 +171,7 @@ func (h *handovers) memberFor(asker topology.NodeID, boot string) int64 {
 func (h *handovers) memberStats() stats.Member {
 	self := h.n.self.get()
 	m := stats.Member{State: self.State.String(), Presence: self.Presence(),
-		Rechecks: h.n.gate.Standstills(), RechecksFailed: h.n.barrier.Counts().Suspensions}
+		Rechecks: h.n.gate.Checks(), RechecksFailed: h.n.barrier.Counts().Suspensions}
 	m.FeatureLevel = int(h.n.Features().Lowest())
 	m.SlotsOpening, m.SlotsReleasing = h.n.barrier.Progress()
 	m.Degraded, m.P99 = h.n.health.check.Degraded(), h.n.collector.P99()

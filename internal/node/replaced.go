@@ -163,6 +163,10 @@ func (n *Node) askWitness(ctx context.Context, m *topology.Member, since time.Ti
 	}
 	defer conn.Close()
 
+	return n.askTenure(ctx, conn, since)
+}
+
+func (n *Node) askTenure(ctx context.Context, conn *respclient.Conn, since time.Time) testimony {
 	tenure, err := conn.Do(ctx, resp.AppendCommandStrings(nil, "RC.TENURE", strconv.FormatUint(n.boot, 10)))
 	switch {
 	case err != nil || tenure.Kind == resp.Error:

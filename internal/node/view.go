@@ -114,7 +114,8 @@ type viewWriter struct {
 
 	crashes map[topology.NodeID]crash // under mu: respawn.go
 
-	tenures tenures // replaced.go
+	tenures tenures        // replaced.go
+	dropped droppedMembers // secluded.go
 }
 
 // onSnapshot takes news from membership; the latest wins.
@@ -219,6 +220,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		p.topology.ListAbsent(p.absent)
 		p.departed = old.departed.after(old.view, v, time.Now())
 		n.views.tenures.note(old.view, v, snap.Members, n.clock.Now())
+		n.views.dropped.note(old.view, v, snap.Members, n.clock.Now(), n.gate.Silent())
 		n.copies.noteAbsences(old.view, v, snap.Members)
 	}
 	again = sooner(again, max(p.absent.NextEnd(time.Now()), 0))

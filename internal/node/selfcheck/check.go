@@ -1,5 +1,5 @@
 // Package selfcheck owns how a process watches itself: a clock that nobody can set, a gate that
-// holds requests after the process stood still, and the check that marks it degraded.
+// holds requests after the process stood still or was cut off, and the check that marks it degraded.
 //
 // It never judges other nodes; membership does. All but Machine is safe for concurrent use. The two
 // Run methods block until their context ends.

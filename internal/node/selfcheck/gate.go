@@ -17,7 +17,8 @@ import (
 // may own its slots and have newer values. Requests that wait in its sockets are faster than
 // gossip. So requests are executed only while a timer keeps the gate open; after a standstill
 // they wait until the members have been asked (handoff.Barrier.Recheck). A node that nobody
-// answers serves on, as each part of a split cluster does.
+// answers serves on, as each part of a split cluster does. A cut can leave it with the same old
+// View: see isolation.go and seclusion.go.
 const (
 	gateTick     = 200 * time.Millisecond
 	minGateLimit = 2 * time.Second // least limit; membership dials every second
@@ -33,13 +34,15 @@ type Gate struct {
 	limit time.Duration
 	wake  await.Signal // look now
 
-	until       atomic.Int64 // gateOpen while there are no others
-	heard       atomic.Int64 // the last answer of any peer
-	isolated    atomic.Bool  // nobody has answered for so long that the others may do without this node
-	noted       atomic.Bool  // see Note
-	standstills atomic.Uint64
-	awake       atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
-	woke        atomic.Int64 // when the last standstill was noticed, in ms
+	until  atomic.Int64 // gateOpen while there are no others
+	heard  atomic.Int64 // the last answer of any peer
+	noted  atomic.Bool  // see Note
+	checks atomic.Uint64
+	awake  atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
+	woke   atomic.Int64 // when the last standstill was noticed, in ms
+
+	isolation isolation
+	seclusion seclusion
 
 	mu      sync.Mutex
 	tell    func(until time.Time) // the server in front; zero: no limit
@@ -52,6 +55,8 @@ func NewGate(c *Clock, holdDown time.Duration) *Gate {
 	g := &Gate{clock: c, limit: max(cmp.Or(holdDown, defaultHoldDown), minGateLimit), wake: await.NewSignal(),
 		renewed: make(chan struct{}), tell: func(time.Time) {}}
 	g.until.Store(gateOpen)
+	g.seclusion.asked = await.NewSignal()
+	g.seclusion.excused.Store(-1)
 	return g
 }
 
@@ -137,10 +142,13 @@ func (g *Gate) Unnoted() bool {
 // Contact says that a peer has answered.
 func (g *Gate) Contact() {
 	g.heard.Store(int64(g.clock.Elapsed()))
-	if g.isolated.Load() {
+	if g.isolation.stage.Load() != connected || g.secluded() || g.until.Load() == gateOpen {
 		g.wake.Notify()
 	}
 }
+
+// Silent tells whether no peer has answered for so long that this node may have been replaced.
+func (g *Gate) Silent() bool { return g.clock.Elapsed()-time.Duration(g.heard.Load()) > g.limit }
 
 // Wait returns when requests may be executed, after twice RecheckWait at the latest. If
 // ctx ends before, they may not, and it says why.
@@ -181,8 +189,15 @@ func (g *Gate) Stamp() Stamp { return Stamp(g.clock.Millis()) }
 // Age returns how long ago a Stamp was.
 func (g *Gate) Age(s Stamp) time.Duration { return time.Duration(g.Stamp()-s) * time.Millisecond }
 
-// Enter is Wait for a write, which keeps the Stamp for StoodSince.
+// Enter admits an embedded call on keys: it waits for the check of a secluded node, and as Wait does. A write
+// keeps the Stamp for StoodSince.
 func (g *Gate) Enter(ctx context.Context) (Stamp, error) {
+	if !g.UseKeys() {
+		if err := g.awaitCheckWithin(ctx); err != nil {
+			return 0, err
+		}
+	}
+
 	awake := g.Awake() // first, so that it is from before a standstill that follows the check
 	if g.Passed() {
 		return awake, nil
@@ -206,34 +221,48 @@ func (g *Gate) Date(now int64) int64 {
 	return now
 }
 
-// Standstills counts the times that the gate has closed.
-func (g *Gate) Standstills() uint64 { return g.standstills.Load() }
+// Checks counts the times that the gate has held requests to ask the members.
+func (g *Gate) Checks() uint64 { return g.checks.Load() }
 
-// Run keeps the gate open until ctx ends. It calls recheck after a standstill, and at the first
-// contact after an isolation, with the length of either. cluster returns the number of members and
-// whether any is suspected.
-func (g *Gate) Run(ctx context.Context, cluster func() (int, bool), recheck func(stood, isolated time.Duration)) {
-	var isolatedAt time.Duration
-	for g.rest(ctx) {
+// Cluster is what a node knows of the others.
+type Cluster struct {
+	Members  int  // in its View, with itself
+	Suspects bool // one of them is suspected
+	Dropped  bool // it has taken somebody for dead who may be running
+}
+
+// Node is what the gate needs of its node.
+type Node struct {
+	Cluster func() Cluster
+	// Recheck asks the members for the node's slots, after a standstill or an isolation of some length.
+	Recheck func(stood, isolated time.Duration)
+	// Check finds out whether a secluded node was replaced in its silence, part of which may have been an isolation.
+	// It returns within CheckWait, unless it has called Outdate.
+	Check func(silent, isolated time.Duration) Outcome
+}
+
+// Run keeps the gate open until ctx ends.
+func (g *Gate) Run(ctx context.Context, n Node) {
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	checks.Go(func() { g.runChecks(ctx, n.Check) }) // ends with ctx
+
+	for watchful := false; g.rest(ctx, watchful); {
 		for stood := g.renew(); stood > 0; stood = g.renew() {
-			g.standstills.Add(1)
-			recheck(stood, 0)
+			g.checks.Add(1)
+			n.Recheck(stood, 0)
 		}
-		members, suspects := cluster()
-		switch silent := g.clock.Elapsed()-time.Duration(g.heard.Load()) > g.limit; {
-		case silent && members > 2 && suspects: // of two nodes, neither is the one that is cut off
-			if !g.isolated.Swap(true) {
-				isolatedAt = g.clock.Elapsed()
-			}
-		case !silent && members > 1 && g.isolated.Swap(false):
-			recheck(0, g.clock.Elapsed()-isolatedAt)
-		}
+
+		c := n.Cluster()
+		g.watchSeclusion(c.Suspects || (c.Members == 1 && c.Dropped))
+		g.watchIsolation(c, n.Recheck)
+		watchful = c.Members > 1 || (c.Dropped && g.mayBecomeSecluded())
 	}
 }
 
-// rest waits for the next tick or, while there are no other members, until there are.
-func (g *Gate) rest(ctx context.Context) bool {
-	if g.until.Load() == gateOpen {
+// rest waits for the next tick. A node without other members needs none, unless it is watchful.
+func (g *Gate) rest(ctx context.Context, watchful bool) bool {
+	if g.until.Load() == gateOpen && !watchful {
 		return await.Receive(ctx, g.wake)
 	}
 	return await.Within(ctx, g.clock.toTick(gateTick), g.wake)

@@ -1,0 +1,91 @@
+package selfcheck
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/lib/await"
+)
+
+// A node is isolated when none of several members has answered for so long that they may do without it. If it has
+// clients it serves on, and asks for its slots again when the network returns. Its old entries must be out of reach
+// before the members send their own clients to it. They take it back only after a probe, so the probe waits.
+
+// probeHold bounds that wait, so that the node does not count as slow for it.
+const probeHold = timing.Slow - timing.Tick
+
+// The stages of an isolation.
+const (
+	connected uint32 = iota
+	cutOff
+	probed // a member has reached this node, which has yet to ask
+	oneWay // it has asked in vain, so further probes prove nothing
+)
+
+type isolation struct {
+	stage   atomic.Uint32
+	began   atomic.Int64
+	changed await.Broadcast // the stage has moved on from probed
+}
+
+// watchIsolation follows each tick, and calls recheck at the end of an isolation.
+func (g *Gate) watchIsolation(c Cluster, recheck func(stood, isolated time.Duration)) {
+	i := &g.isolation
+	stage := i.stage.Load()
+	silent := g.Silent()
+
+	switch {
+	case stage == connected:
+		if silent && c.Members > 2 && c.Suspects { // of two nodes, neither is the one that is cut off
+			i.began.Store(int64(g.clock.Elapsed()))
+			i.stage.Store(cutOff)
+		}
+	case g.secluded(): // its check does the same
+	case c.Members > 1 && (!silent || stage == probed):
+		recheck(0, g.isolatedFor())
+		g.endIsolation()
+	}
+}
+
+// isolatedFor returns the length of the present isolation; 0 if there is none.
+func (g *Gate) isolatedFor() time.Duration {
+	if g.isolation.stage.Load() == connected {
+		return 0
+	}
+
+	return max(g.clock.Elapsed()-time.Duration(g.isolation.began.Load()), 1)
+}
+
+// endIsolation follows a recheck.
+func (g *Gate) endIsolation() {
+	i := &g.isolation
+	if g.Silent() {
+		i.stage.CompareAndSwap(probed, oneWay)
+	} else {
+		i.stage.Store(connected)
+	}
+
+	i.changed.Notify()
+}
+
+// Probed is called before a member's probe is answered. In an isolation it calls first, and then waits briefly for the recheck.
+func (g *Gate) Probed(ctx context.Context, first func()) {
+	i := &g.isolation
+	if g.secluded() { // no command reaches its entries
+		return
+	}
+
+	i.stage.CompareAndSwap(cutOff, probed)
+	if i.stage.Load() != probed {
+		return
+	}
+
+	first()
+	g.wake.Notify()
+
+	ctx, cancel := context.WithTimeout(ctx, probeHold)
+	defer cancel()
+	await.Until(ctx, i.changed.Changed, func() bool { return i.stage.Load() != probed })
+}

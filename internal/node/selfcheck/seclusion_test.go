@@ -1,0 +1,141 @@
+package selfcheck
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// watched is a running gate of a node that suspects its two members.
+type watched struct {
+	*Gate
+	checks, rechecks atomic.Int32
+}
+
+func watch(t *testing.T, check func(*Gate) Outcome) *watched {
+	w := &watched{Gate: NewGate(NewClock(time.Now), 0)}
+	w.Arm(true)
+
+	go w.Run(t.Context(), Node{ // ends with the test
+		Cluster: func() Cluster { return Cluster{Members: 3, Suspects: true} },
+		Recheck: func(_, _ time.Duration) { w.rechecks.Add(1) },
+		Check: func(_, _ time.Duration) Outcome {
+			w.checks.Add(1)
+			return check(w.Gate)
+		},
+	})
+
+	return w
+}
+
+func pass(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait()
+}
+
+func findNobody(*Gate) Outcome { return Alone }
+
+func TestSeclusionNeedsAWholeHoldDownWithoutCommands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t, findNobody)
+		for range 5 {
+			pass(defaultHoldDown - time.Millisecond)
+			if !w.UseKeys() {
+				t.Fatal("a node with commands is secluded")
+			}
+		}
+
+		pass(defaultHoldDown + 2*gateTick)
+		if w.UseKeys() || w.UseKeys() {
+			t.Error("a command passes without a check")
+		}
+		if w.checks.Load() != 0 {
+			t.Error("the only check is spent before a command waits for it")
+		}
+	})
+}
+
+// The answer of a peer says nothing about the slots.
+func TestContactDoesNotEndASeclusionButBeginsItsCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t, func(*Gate) Outcome {
+			<-time.After(CheckWait)
+			return Rejoined
+		})
+		pass(time.Minute)
+
+		w.Contact()
+		pass(CheckWait / 2)
+		if w.UseKeys() || w.checks.Load() != 1 {
+			t.Errorf("a command passes, or %d checks have begun", w.checks.Load())
+		}
+
+		pass(CheckWait)
+		if !w.UseKeys() || w.rechecks.Load() != 0 {
+			t.Errorf("a command waits, or the barrier has asked %d more times", w.rechecks.Load())
+		}
+	})
+}
+
+// Without gossip it can never merge. Sparse commands must not begin the same refusals again and again.
+func TestNodeThatCannotRejoinRefusesOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t, func(g *Gate) Outcome {
+			g.Outdate()
+			<-time.After(5 * time.Second)
+			time.AfterFunc(gateTick, g.Contact) // its last dial
+			return Apart
+		})
+		pass(time.Minute)
+
+		if w.AwaitCheck(t.Context(), time.Second) {
+			t.Error("an outdated node lets a command pass")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if _, err := w.Enter(ctx); err == nil {
+			t.Error("it lets an embedded call pass")
+		}
+
+		pass(time.Minute)
+		if !w.UseKeys() {
+			t.Error("it holds commands again")
+		}
+	})
+}
+
+// Members reach this node, which reaches none of them.
+func TestProbesOfOneWayCauseOneRecheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t, findNobody)
+		for range 30 {
+			w.UseKeys()
+			w.Probed(t.Context(), func() {})
+			pass(time.Second)
+		}
+		if rechecks := w.rechecks.Load(); rechecks != 1 {
+			t.Errorf("%d rechecks", rechecks)
+		}
+
+		w.Contact()
+		pass(gateTick)
+		if rechecks := w.rechecks.Load(); rechecks != 2 {
+			t.Errorf("%d rechecks after the first answer", rechecks)
+		}
+	})
+}
+
+func TestAdmissionAllocatesNothing(t *testing.T) {
+	g := NewGate(NewClock(nil), time.Minute)
+	g.Arm(true)
+
+	allocations := testing.AllocsPerRun(100, func() {
+		g.watchSeclusion(false)
+		_, _ = g.Enter(context.Background())
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations", allocations)
+	}
+}
