@@ -101,7 +101,7 @@ func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 	holdProcessors(&c.Options)
 	limitRuntime(c.Options, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
 	room := ledger.New(ledger.Options{Grant: c.Options.Buffers() + runtimeBase, Base: runtimeBase, Process: new(footprint.Process)})
-	p, err := startProxy(ctx, c, "", room, nil)
+	p, err := startProxy(ctx, c, "", room, nil, nil)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,8 @@ func sayMemcached(out io.Writer, p *proxy.Proxy) {
 }
 
 // startProxy starts the proxy of a configuration: by itself, or beside the node at an address.
-func startProxy(ctx context.Context, c *config.Config, node string, room server.Ledger, self *inplace.Process) (p *proxy.Proxy, err error) {
+func startProxy(ctx context.Context, c *config.Config, node string, room server.Ledger, guard server.KeyGuard,
+	self *inplace.Process) (p *proxy.Proxy, err error) {
 	o, keys, alone := &c.Options, &c.Proxy, node == ""
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", MaxDedicated: keys.Links,
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
@@ -148,7 +149,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
-			Ledger: room, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone, IdleTimeout: o.IdleTimeout}}
+			Ledger: room, KeyGuard: guard, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone, IdleTimeout: o.IdleTimeout}}
 	if po.Server.TLS, err = proxyTLS(ctx, o); err != nil {
 		return nil, err
 	}
@@ -224,7 +225,7 @@ type valueLimit interface{ FollowMaxValue(set func(bytes int)) }
 
 // proxyBeside starts the proxy of proxy-addr, if there is one. stop drains it.
 func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Ledger,
-	ops *adminhttp.Server, self *inplace.Process) (p *proxy.Proxy, stop func(), err error) {
+	guard server.KeyGuard, ops *adminhttp.Server, self *inplace.Process) (p *proxy.Proxy, stop func(), err error) {
 	if c.Proxy.Addr == "" {
 		return nil, func() {}, nil
 	}
@@ -235,7 +236,7 @@ func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *rin
 	if net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	p, err = startProxy(ctx, c, net.JoinHostPort(host, port), room, self)
+	p, err = startProxy(ctx, c, net.JoinHostPort(host, port), room, guard, self)
 	if err != nil {
 		return nil, nil, errors.Join(err, shutdown(node, ringcache.DefaultDrainLimit))
 	}

@@ -168,7 +168,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	}
 	confinement.Beside(parts.Node.GarbageRoom)
 	defer sendAlerts(parts.Node.Collector(), parts.Node, c)()
-	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Ledger(), ops, self)
+	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Ledger(), parts.Node.BuiltInProxy(), ops, self)
 	if err != nil {
 		return err
 	}
