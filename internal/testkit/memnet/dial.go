@@ -27,6 +27,10 @@ func (n *Network) Blackhole(addr string, on bool) {
 	n.holes[addr] = on
 }
 
+// LoseDials makes the dials from one node to another that wait for a cut hang until their context ends, as TCP's
+// pause before its next attempt does. Later ones are not affected.
+func (n *Network) LoseDials(from, to string) { n.losses.Store([2]string{from, to}, new(int)) }
+
 // Dials counts the attempts to connect to an address.
 func (n *Network) Dials(addr string) int {
 	n.mu.Lock()
@@ -52,8 +56,13 @@ func (n *Network) Dialer(name string) func(ctx context.Context, addr string) (ne
 		if _, silenced := n.silenced.Load(name); l == nil || silenced {
 			return nil, errRefused()
 		}
+		lostBefore, _ := n.losses.Load([2]string{name, l.name})
 		if err := n.Reach(ctx, name, l.name); err != nil {
 			return nil, fmt.Errorf("dial %s: %w", addr, err)
+		}
+		if lost, _ := n.losses.Load([2]string{name, l.name}); lost != lostBefore {
+			<-ctx.Done()
+			return nil, fmt.Errorf("dial %s: %w", addr, ctx.Err())
 		}
 		a, b := net.Pipe()
 		if n.Buffered {

@@ -45,6 +45,7 @@ type Network struct {
 	loss atomic.Int32 // percent of the packets
 
 	silenced sync.Map // names that reach nobody
+	losses   sync.Map // by [2]string{from, to}: a new pointer for each LoseDials
 
 	distances sync.Map // time.Duration by pair
 	carried   atomic.Int64
