@@ -61,6 +61,8 @@ func (d *author) addSlowness(seed uint64) {
 		d.say("wait %v", calmAfter+time.Second)
 		d.say("outrun a")
 		d.say("wait %v", 2*calmAfter)
+	case seed%20 == 17:
+		d.addUnplugging()
 	case seed%20 == 18:
 		d.addSickness()
 	case seed%20 == 11:

@@ -50,6 +50,7 @@ var verbs = map[string]verb{
 	"blip":    {"NODE [by=cut|freeze]", 1, (*world).blip},
 	"relapse": {"NODE [by=cut|freeze]", 1, (*world).relapse},
 	"strand":  {"NODE [by=cut|freeze|pass]", 1, (*world).strand},
+	"unplug":  {"NODE [for=DURATION] [local=yes|no]", 1, (*world).unplugAndRead},
 	"trip":    {"GIVER TAKER [by=kill|freeze|both] [after=DURATION]", 2, (*world).trip},
 	"outrun":  {"NODE [by=lag|restart]", 1, (*world).outrun},
 	"heal":    {"", 0, func(w *world, _ Act) bool { return w.heal() }},
