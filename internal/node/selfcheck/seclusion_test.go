@@ -48,8 +48,10 @@ func TestSeclusionNeedsAWholeHoldDownWithoutCommands(t *testing.T) {
 		}
 
 		pass(defaultHoldDown + 2*gateTick)
-		if w.UseKeys() || w.UseKeys() {
-			t.Error("a command passes without a check")
+		for range 2 { // one that is held does not count as a client
+			if w.UseKeys() {
+				t.Error("a command passes without a check")
+			}
 		}
 		if w.checks.Load() != 0 {
 			t.Error("the only check is spent before a command waits for it")
