@@ -53,6 +53,7 @@ func TestOnlyWritesFromBeyondACutAreRefused(t *testing.T) {
 				beyond := standing(t, s, "client", "b")
 				healthy := standing(t, s, "client", "a")
 				beside := standing(t, s, "neighbour", "b")
+				busy := standing(t, s, "neighbour", "b")
 				cut := func(on bool) {
 					for _, other := range append(c.others, "client") {
 						s.Net.Block("b", other, on)
@@ -60,7 +61,10 @@ func TestOnlyWritesFromBeyondACutAreRefused(t *testing.T) {
 				}
 
 				cut(true)
-				pass(c.lasts)
+				for range c.lasts / time.Second { // without any client, b would first look for its members
+					answersIn(t, busy, 0, noWait, "GET", ofB)
+					pass(time.Second)
+				}
 				if began := time.Now(); !stores(beside, ofB) || time.Since(began) > 10*time.Millisecond {
 					t.Error("b fails or delays a client on its own side")
 				}
