@@ -1,11 +1,9 @@
 package node
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -83,12 +81,18 @@ func (n *Node) clusterForGate() selfcheck.Cluster {
 
 // recheck asks the members for this node's slots, and waits until all agree or one objects.
 func (n *Node) recheck(stood, isolated time.Duration) {
-	ctx, cancel := context.WithTimeout(n.ctx, selfcheck.RecheckWait)
-	defer cancel()
-
+	began := time.Now()
 	before := n.barrier.Counts().Suspensions
 	n.beginRecheck(stood, isolated)
-	await.Until(ctx, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
+
+	until := began.Add(selfcheck.RecheckWait)
+	if stood > 0 {
+		until = n.gate.AnswersDue(began)
+		n.gate.Note()
+		n.eng.AwaitHolds() // a script that is still running must store its writes behind the closed gate: late.go
+	}
+
+	n.gate.AwaitMembers(n.ctx, until, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
 	if n.barrier.Counts().Suspensions > before {
 		n.logReplaced("stood_still", stood)
 	}
@@ -110,10 +114,6 @@ func (n *Node) beginRecheck(stood, isolated time.Duration) {
 		n.conns.Reconnect()
 	}
 	n.barrier.Recheck(stood)
-	if stood > 0 {
-		n.gate.Note()
-		n.eng.AwaitHolds() // a script that is still running must store its writes behind the closed gate: late.go
-	}
 }
 
 func (n *Node) logReplaced(how string, lasted time.Duration) {

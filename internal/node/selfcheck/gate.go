@@ -41,6 +41,7 @@ type Gate struct {
 	awake  atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
 	woke   atomic.Int64 // when the last standstill was noticed, in ms
 
+	starved   atomic.Bool // see AnswersDue
 	isolation isolation
 	seclusion seclusion
 
@@ -123,6 +124,7 @@ func (g *Gate) renew() (stood time.Duration) {
 		g.awake.Store(now.UnixMilli())
 		g.open(int64(elapsed + g.limit))
 		g.noted.Store(false)
+		g.starved.Store(false)
 	}
 	return 0
 }
@@ -150,7 +152,7 @@ func (g *Gate) Contact() {
 // Silent tells whether no peer has answered for so long that this node may have been replaced.
 func (g *Gate) Silent() bool { return g.clock.Elapsed()-time.Duration(g.heard.Load()) > g.limit }
 
-// Wait returns when requests may be executed, after twice RecheckWait at the latest. If
+// Wait returns when requests may be executed, after twice RecheckWait at the latest unless the node is starved. If
 // ctx ends before, they may not, and it says why.
 func (g *Gate) Wait(ctx context.Context) error {
 	if g.Passed() {
@@ -158,7 +160,7 @@ func (g *Gate) Wait(ctx context.Context) error {
 	}
 	timer := time.NewTimer(2 * RecheckWait)
 	defer timer.Stop()
-	for {
+	for extended := false; ; {
 		g.mu.Lock()
 		renewed, passed := g.renewed, g.Passed()
 		g.mu.Unlock()
@@ -169,7 +171,11 @@ func (g *Gate) Wait(ctx context.Context) error {
 		select {
 		case <-renewed:
 		case <-timer.C:
-			return nil
+			if extended || !g.isStarved() {
+				return nil
+			}
+			extended = true
+			timer.Reset(2 * maxStarvedWait)
 		case <-ctx.Done():
 			return fmt.Errorf("%w: this process has stood still, and no other member has said in time whether it still owns its slots; repeat the call: %w",
 				errs.ErrUnavailable, ctx.Err())
