@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -138,6 +139,7 @@ type placeCheck struct {
 	open        int               // witnesses that may still answer
 	reached     []topology.NodeID // those that have
 	outdated    bool              // this node and one of them have done without each other
+	mustAsk     bool              // one of them may have served in this node's place
 	rechecking  bool              // the barrier has been told to ask
 	suspensions int               // the barrier's count at the start
 }
@@ -145,6 +147,8 @@ type placeCheck struct {
 type witnessAnswer struct {
 	from topology.NodeID
 	says testimony
+
+	stoodIn bool // the witness has kept this node, but this node has dropped it and served its slots
 }
 
 // checkPlace is selfcheck.Node.Check.
@@ -160,7 +164,7 @@ func (n *Node) checkPlace(silent, isolated time.Duration) selfcheck.Outcome {
 	answers := make(chan witnessAnswer, len(asked))
 	c := placeCheck{n: n, open: len(asked), suspensions: n.barrier.Counts().Suspensions}
 	for _, m := range asked {
-		calls.Go(func() { answers <- witnessAnswer{m.ID, n.askAfterCut(asking, m, since)} }) // ends with asking
+		calls.Go(func() { answers <- n.askAfterCut(asking, m, since) }) // ends with asking
 	}
 
 	tick := time.NewTicker(timing.Tick)
@@ -168,7 +172,7 @@ func (n *Node) checkPlace(silent, isolated time.Duration) selfcheck.Outcome {
 
 	for n.ctx.Err() == nil {
 		changed := n.barrier.Changed()
-		if !c.rechecking && c.knowsAWitness() {
+		if c.mustAsk && !c.rechecking && c.knowsAWitness() {
 			c.rechecking = true
 			n.beginRecheck(0, isolated)
 		}
@@ -205,7 +209,11 @@ func (c *placeCheck) hear(a witnessAnswer) {
 
 	c.reached = append(c.reached, a.from)
 	c.n.gate.Contact()
-	if a.says == placeTaken {
+
+	// A stand-in only has slots to give back. If it asked for its own, a member whose View lags would object, and
+	// make it stop serving them all.
+	c.mustAsk = c.mustAsk || !a.stoodIn
+	if a.says == placeTaken || a.stoodIn {
 		c.outdated = true
 		c.n.gate.Outdate()
 	}
@@ -232,7 +240,10 @@ func (c *placeCheck) knowsAWitness() bool {
 // caughtUp tells whether the serving bits alone keep commands from old entries. Either the barrier has cleared them all,
 // or every member has agreed to this node's slots and taken those that the node had served in its absence.
 func (c *placeCheck) caughtUp() bool {
-	if !c.rechecking {
+	if c.mustAsk != c.rechecking || !c.knowsAWitness() {
+		return false
+	}
+	if !c.mustAsk && c.open > 0 { // a witness that is still to answer may have replaced this node
 		return false
 	}
 
@@ -242,7 +253,7 @@ func (c *placeCheck) caughtUp() bool {
 }
 
 func (c *placeCheck) conclude(silent time.Duration) selfcheck.Outcome {
-	if c.outdated {
+	if c.outdated && c.mustAsk {
 		c.n.logReplaced("cut_off", silent)
 	}
 	if c.rechecking {
@@ -253,22 +264,28 @@ func (c *placeCheck) conclude(silent time.Duration) selfcheck.Outcome {
 }
 
 // askAfterCut is askWitness for a node that may have dropped the witness. One that is silent or gone knows nothing.
-func (n *Node) askAfterCut(ctx context.Context, m topology.Member, since time.Time) testimony {
+func (n *Node) askAfterCut(ctx context.Context, m topology.Member, since time.Time) witnessAnswer {
+	answer := witnessAnswer{from: m.ID}
 	conn, err := n.conns.DialAnew(ctx, m)
 	if err != nil {
-		return placeUnknown
+		return answer
 	}
 	defer conn.Close()
 
 	says := n.askTenure(ctx, conn, since)
-	if says == placeUnknown || (says == placeKept && n.hasKept(m, since)) {
-		return says
-	}
-	if isJoining(ctx, conn) { // a process that has just started has served nothing
-		return placeUnknown
+	boot, _ := conn.PeerInfo().Find("boot")
+	switch {
+	case says == placeUnknown:
+	case says == placeKept && n.hasKept(m, since):
+		answer.says = placeKept
+	case says == placeKept && boot.Text() == strconv.FormatUint(m.Boot, 10): // a later process knows nothing of the cut
+		answer.says = placeKept
+		answer.stoodIn = true
+	case !isJoining(ctx, conn): // a process that has just started has served nothing
+		answer.says = placeTaken
 	}
 
-	return placeTaken
+	return answer
 }
 
 // hasKept tells whether a member has been in this node's View since a time. If not, this node has served in its place.

@@ -42,7 +42,7 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	Alone     Outcome = iota // no member has answered, so the node serves on
+	Alone     Outcome = iota // no member has answered that could have replaced the node, so it serves on
 	Rejoined                 // the barrier has asked the members for the node's slots
 	LostAgain                // they have fallen silent while the node was outdated
 	Apart                    // they answer, but it cannot rejoin, and serves on

@@ -125,13 +125,9 @@ func (t *Txn) Unaudited() { t.unaudited, t.special = true, true }
 // there may be none here. One that is withheld goes, or it would be served once its file is verified.
 func (t *Txn) Outdate(key []byte) {
 	t.turn(key)
-	if t.s.withholding.Load() != 0 {
+	if t.s.withholding.Load() != 0 || t.s.audit != nil {
 		m := t.mutation(byClient, EventDelete, key)
-		t.s.clearWithheld(&m)
-	}
-	if t.s.audit != nil {
-		m := t.mutation(byClient, EventDelete, key)
-		t.s.auditMutation(&m, 0)
+		t.s.beforeOutdating(&m)
 	}
 }
 

@@ -171,6 +171,16 @@ func (s *shard) before(m *mutation) (loc, record) {
 	return l, r
 }
 
+// beforeOutdating is before for Txn.Outdate, whose command may find no value and then change nothing.
+func (s *shard) beforeOutdating(m *mutation) {
+	if s.withholding.Load() != 0 {
+		s.clearWithheld(m)
+	}
+	if s.audit != nil {
+		s.auditMutation(m, 0)
+	}
+}
+
 // after tells what has come of m. Its key must still be readable.
 func (s *shard) after(m *mutation, what effect) {
 	m.effect = what

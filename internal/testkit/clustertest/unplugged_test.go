@@ -259,6 +259,43 @@ func TestEveryWayToAKeyWaitsForTheCheck(t *testing.T) {
 	}
 }
 
+// Only z gives up on the other, which goes on serving its own slots. Those that z has taken over from its replicas are old.
+func TestIdleStandInAnsweredForAMemberThatHadKeptIt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Clock = NewClocks().Of
+		s.Change = func(o *node.Options) {
+			o.JoinSteps = 1
+			o.Replicas = 1
+		}
+		s.Add("a", "a")
+		s.Add("z", "a")
+		pass(10 * time.Second)
+		ofA := keyOf(placedAt(t, s, "a"))
+		wantText(t, s.Do("a", "SET", ofA, "old"), "OK")
+		pass(2 * time.Second)
+
+		s.Net.Block("a", "z", true)
+		s.Rumours.Deaf(s.ID("z"), true)
+		s.Rumours.Bury(s.ID("z"), s.ID("a"))
+		pass(20 * time.Second)
+		wantText(t, s.Do("a", "SET", ofA, "new"), "OK")
+
+		s.Net.Block("a", "z", false)
+		if reply := s.Do("z", "GET", ofA); reply.Kind != resp.Error {
+			t.Errorf("z answers %q before it has merged", reply.Text())
+		}
+
+		s.Rumours.Deaf(s.ID("z"), false)
+		s.Rumours.Tell(s.ID("z"), s.ID("a"))
+		s.Settled(watched()...)
+		reply, _ := s.Follow(2, "z", "GET", ofA)
+		wantText(t, reply, "new")
+		if !strings.Contains(s.Get("z").Node.Info(), "ringcache_view_losses:0\r\n") {
+			t.Error("z has stopped serving its own slots, which nobody had taken")
+		}
+	})
+}
+
 // A lock that was taken at the stand-in must not be granted again by the node that has never seen it.
 func TestNodeBackFromACutGrantedAHeldLock(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {

@@ -34,12 +34,12 @@ func TestEveryExcuseRestsOnTheManual(t *testing.T) {
 
 // TestNoExcuseAsksTheProduct: a node that wrongly fades or withholds must not thereby excuse itself.
 func TestNoExcuseAsksTheProduct(t *testing.T) {
-	// Who may call what. These functions wait, count or report, and excuse nothing.
+	// Who may call what. These functions wait, count, report or stand in for a timer, and excuse nothing.
 	callers := map[string][]string{
 		"Barrier":    {"hasSettled", "describe", "fades", "countRules", "checkStates"},
 		"fades":      {"checkStatus", "finish"},
 		"Introspect": {"checkBounds", "checkCold"},
-		"Engine":     {"peek", "countCompressed"},
+		"Engine":     {"peek", "countCompressed", "sweep"},
 	}
 
 	paths, err := filepath.Glob("*.go")

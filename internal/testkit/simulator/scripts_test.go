@@ -168,7 +168,7 @@ func TestSeedDrawsTheSameReadableScript(t *testing.T) {
 
 func TestScriptErrorsNameTheLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"start a\nstrat b":      "line 2: strat b: unknown act; allowed: backup, ",
+		"start a\nstrat b":      "line 2: strat b: unknown act; allowed: away, backup, ",
 		"# one\n\nstart a by=b": `line 3: start a by=b: unknown option "by"; allowed: start NODE...`,
 		"cut a":                 "too few words; allowed: cut NODE... from",
 	} {
