@@ -43,7 +43,16 @@ func (s *shard) withholdsRecord(r record) bool {
 func (s *shard) isWithheld(slot uint16, db DB, key []byte) bool {
 	i := s.e.place(slot)
 	since := s.slots[i].withheld
-	return since != 0 && s.served(i) && s.log.lastChange(i, fingerprintOf(db, key), s.e.now()).Written < since
+	if since == 0 || !s.served(i) {
+		return false
+	}
+
+	// An undo log holds a script's writes back from the change log. When it saved the key, it cleared the withheld entry.
+	if s.undo != nil && s.undo.find(s.e.hash.sum(key)^salt(s.e.swaps.Load().tagOf(db)), key) != nil {
+		return false
+	}
+
+	return s.log.lastChange(i, fingerprintOf(db, key), s.e.now()).Written < since
 }
 
 // clearWithheld removes the entry of a key if it is withheld, so that a change finds none.

@@ -94,6 +94,27 @@ func TestWriteIsServedWhenTheListIsFull(t *testing.T) {
 	}
 }
 
+func TestScriptMissedItsOwnWriteInAWithholdingSlot(t *testing.T) {
+	e := withholding(t)
+	key := []byte("old0")
+	tx := e.LockAny(0)
+	undo := e.NewUndo(tx, nil)
+	if err := errors.Join(undo.Save(key), tx.Set(key, []byte("new"), 0)); err != nil {
+		t.Fatal(err)
+	}
+
+	read := tx.Has(key)
+	other := tx.Has([]byte("old1"))
+	tx.Outdate(key)
+	renewed := tx.SetDeadline(key, 9000)
+	undo.Commit()
+	tx.Unlock()
+
+	if got := valueIn(e, "old0"); !read || other || !renewed || got != "new" {
+		t.Errorf("found its write: %v, another key: %v; set its TTL: %v; afterwards the key is %s", read, other, renewed, got)
+	}
+}
+
 func TestWithheldKeysLeaveOutWhatWasWrittenSince(t *testing.T) {
 	e := withholding(t)
 	for _, key := range []string{"old0", "old1", "new"} {
