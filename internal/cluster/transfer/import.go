@@ -206,8 +206,9 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 	t.figures.pulled.Add(got.added)
 	switch {
 	case errors.Is(err, errNotExported):
+		// The others come first: after a cut, the last batch of this source may be under way for seconds.
+		t.fetchQueued(ctx, w, slices.Concat(got.absent, got.unanswered))
 		if w.awaitBatch(ctx) {
-			t.fetchQueued(ctx, w, slices.Concat(got.absent, got.unanswered))
 			w.drain(true)
 		}
 	case err != nil:

@@ -11,7 +11,7 @@ import (
 
 // After restarts, parts of a slot can wait at several nodes. The slot imports from one source at
 // a time and queues the others. They share the engine's window, so a key that was touched while
-// it imported from the first is refused from the last too.
+// it imported from the first is refused from the last too, unless that came by a later merge (Engine.RenewWindow).
 
 // imports returns the open window of a slot and the queued ones.
 func (t *Transfer) imports(slot uint16) []*Window {

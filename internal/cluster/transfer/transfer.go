@@ -12,6 +12,7 @@
 package transfer
 
 import (
+	"cmp"
 	"bytes"
 	"context"
 	"errors"
@@ -174,7 +175,7 @@ func (t *Transfer) Import(slot uint16, in handoff.Import) {
 		w.filters = append(w.filters, in.Filter)
 	}
 	if open := t.Window(slot); open != nil {
-		w.gen = open.gen
+		w.gen = cmp.Or(t.eng.RenewWindow(slot), open.gen)
 		w.listsFrom = t.eng.DivideLog(slot)
 		w.shared.Store(true)
 		open.shared.Store(true)

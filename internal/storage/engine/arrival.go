@@ -161,9 +161,9 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 	switch {
 	case st.win == nil && st.winFull:
 		return WindowFull, nil
-	case st.win == nil || gen != 0 && st.win.gen != gen:
+	case st.win.of(gen) == nil:
 		return WindowClosed, nil
-	case old != 0 && !st.win.replace || st.win.refuses(m.db, m.h, m.key):
+	case old != 0 && !st.win.replace || st.win.refusesSince(st.win.of(gen), m):
 		s.warm(old, r, a.Heat) // a key that a client has written anew is as popular as before
 		return Touched, nil
 	case m.lapses():

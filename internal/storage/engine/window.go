@@ -50,6 +50,9 @@ type window struct {
 	replace bool     // see ReplaceInWindow
 
 	listsFrom int64 // see DivideLog
+
+	opened  int64   // when the earliest window was
+	earlier *window // what was touched before RenewWindow
 }
 
 const minWindowSet = 8
@@ -75,6 +78,26 @@ func (w *window) has(h uint64) bool {
 // refuses reports whether a key may not come in any more.
 func (w *window) refuses(db DB, h uint64, key []byte) bool {
 	return w.has(h) || slices.Contains(w.barred, db) || purged(w.purged, db, key)
+}
+
+// of returns the window of that number, which is w or an earlier one; nil if it is neither. 0 stands for w.
+func (w *window) of(gen uint64) *window {
+	for w != nil && gen != 0 && w.gen != gen {
+		w = w.earlier
+	}
+
+	return w
+}
+
+// refusesSince is refuses for an import that began with an earlier window.
+func (w *window) refusesSince(first *window, m *mutation) bool {
+	for ; w != first.earlier; w = w.earlier {
+		if w.refuses(m.db, m.h, m.key) {
+			return true
+		}
+	}
+
+	return false
 }
 
 // bar refuses all keys of a database.
@@ -146,7 +169,9 @@ func (s *shard) closeWindow(i int) {
 	st := &s.slots[i]
 	st.winFull = false
 	if st.win != nil {
-		s.e.windows.Add(-8 * int64(len(st.win.sets)))
+		for w := st.win; w != nil; w = w.earlier {
+			s.e.windows.Add(-8 * int64(len(w.sets)))
+		}
 		st.win = nil
 		s.windows--
 		s.mark(i, cellWindow, false)
@@ -164,12 +189,38 @@ func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
 	s.closeWindow(i)
 	if !e.closed.Load() {
 		gen = e.windowGen.Add(1)
-		st.win = &window{gen: gen, max: min(max(maxKeys, 1), MaxWindowKeys)}
+		st.win = &window{gen: gen, opened: e.now(), max: min(max(maxKeys, 1), MaxWindowKeys)}
 		s.windows++
 		s.mark(i, cellWindow, true)
 	}
 	s.unlock()
 	return gen
+}
+
+// RenewWindow returns the number for a further import into the open window of a slot; 0 if none is open.
+//
+// That import is not refused the keys that were touched so far: its source may have written them since, and the merge
+// has compared it with the change log. The imports that were open before still are. This needs a log that lists all
+// those changes, and a slot that is not served: else a change could fall between the merge and this call.
+func (e *Engine) RenewWindow(slot uint16) (gen uint64) {
+	s, st := e.hold(slot)
+	defer s.unlock()
+
+	old := st.win
+	if old == nil {
+		return 0
+	}
+
+	i := e.place(slot)
+	touched := old.n+len(old.barred)+len(old.purged) > 0
+	listed := s.log.unlisted != nil && s.log.unlisted[i] < old.opened
+
+	// Where arrivals replace entries, only the filter protects the new ones.
+	if touched && listed && !old.replace && !s.served(i) {
+		st.win = &window{gen: e.windowGen.Add(1), opened: old.opened, max: old.max, listsFrom: old.listsFrom, earlier: old}
+	}
+
+	return st.win.gen
 }
 
 // ReplaceInWindow lets what the open window of slot brings replace entries from before it.

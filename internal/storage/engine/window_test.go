@@ -209,3 +209,47 @@ func TestLargeSlotLostKeysInMove(t *testing.T) {
 		}
 	}
 }
+
+func TestLaterImportWasRefusedKeysThatItsSourceHadWritten(t *testing.T) {
+	now := int64(1000)
+	e, err := New(Options{Now: func() int64 { return now }, NoBackground: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+
+	e.TrackChanges()
+	now++
+	e.SetServing(1, true)
+	first := e.OpenWindow(1, 100)
+	e.Delete(1, []byte("before"))
+	if e.RenewWindow(1) != first {
+		t.Error("the window of a served slot was renewed")
+	}
+
+	e.SetServing(1, false)
+	second := e.RenewWindow(1)
+	e.SetServing(1, true)
+	e.Delete(1, []byte("after"))
+
+	for _, tc := range []struct {
+		key  string
+		gen  uint64
+		want AddResult
+	}{
+		{"before", first, Touched},
+		{"after", first, Touched},
+		{"after", second, Touched},
+		{"before", second, Added},
+		{"other", first, Added},
+	} {
+		if got, _ := e.AddToWindow(1, tc.gen, Arrival{Key: []byte(tc.key)}); got != tc.want {
+			t.Errorf("%q from import %d: %v, want %v", tc.key, tc.gen, got, tc.want)
+		}
+	}
+
+	e.CloseWindow(1)
+	if left := e.Stats().WindowBytes; left != 0 {
+		t.Errorf("closed windows take %d bytes", left)
+	}
+}
