@@ -112,6 +112,14 @@ var mutants = []mutant{
 		finding: "old",
 	},
 	{
+		name:    "a script takes its own write for a withheld entry",
+		file:    "../storage/engine/withhold.go",
+		right:   "if s.undo != nil && ",
+		wrong:   "if false && ",
+		script:  "last-node-restarts-alone",
+		finding: "lost",
+	},
+	{
 		name:    "an unplugged node answers without a check",
 		file:    "../node/selfcheck/seclusion.go",
 		right:   "s.phase.CompareAndSwap(unused, due)",
