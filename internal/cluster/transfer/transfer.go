@@ -12,8 +12,8 @@
 package transfer
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"hash/maphash"
