@@ -71,8 +71,9 @@ type droppedMember struct {
 	refused bool
 }
 
-// note follows a change of the View. silent says that no peer has answered lately.
-func (d *droppedMembers) note(old, next *topology.View, members []membership.Peer, now time.Time, silent bool) {
+// note follows a change of the View. silent says that no peer has answered lately. It returns the addresses of the
+// members that are back.
+func (d *droppedMembers) note(old, next *topology.View, members []membership.Peer, now time.Time, silent bool) (returned []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
@@ -80,6 +81,9 @@ func (d *droppedMembers) note(old, next *topology.View, members []membership.Pee
 	accompanied := !silent && 1 < countAlive(members)
 	d.list = slices.DeleteFunc(d.list, func(m droppedMember) bool {
 		_, back := next.Index(m.ID)
+		if back {
+			returned = append(returned, m.Addr())
+		}
 		ended := m.refused && now.Sub(m.at) > timing.Spell
 
 		return back || (accompanied && (ended || now.Sub(m.at) > droppedFor))
@@ -92,6 +96,8 @@ func (d *droppedMembers) note(old, next *topology.View, members []membership.Pee
 		}
 	}
 	d.list = d.list[:min(len(d.list), maxWitnesses)]
+
+	return returned
 }
 
 func countAlive(members []membership.Peer) (alive int) {

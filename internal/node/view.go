@@ -220,7 +220,9 @@ func (n *Node) rebuild() (again time.Duration) {
 		p.topology.ListAbsent(p.absent)
 		p.departed = old.departed.after(old.view, v, time.Now())
 		n.views.tenures.note(old.view, v, snap.Members, n.clock.Now())
-		n.views.dropped.note(old.view, v, snap.Members, n.clock.Now(), n.gate.Silent())
+		for _, addr := range n.views.dropped.note(old.view, v, snap.Members, n.clock.Now(), n.gate.Silent()) {
+			n.conns.ReconnectTo(addr)
+		}
 		n.copies.noteAbsences(old.view, v, snap.Members)
 	}
 	again = sooner(again, max(p.absent.NextEnd(time.Now()), 0))

@@ -124,9 +124,12 @@ func (b *Barrier) expireLeftOver(now time.Time) {
 
 // crowdsOutCopies tells whether what is left over of a slot stays when copies arrive for it. A full
 // node has no room for copies anyway, and the owner had none for these entries.
+// But keys of a class do have room, and would be lost with their owner for the sake of cold ones.
 func (b *Barrier) crowdsOutCopies(slot uint16) bool {
 	rest, ok := b.leftOver[slot]
-	return ok && !rest.safe && b.slots.Full() && b.slots.Evicts()
+	declared := b.o.KeepCopies && b.o.HasClasses != nil && b.o.HasClasses()
+
+	return ok && !declared && !rest.safe && b.slots.Full() && b.slots.Evicts()
 }
 
 // forgetLeftOver also ends the copies that had no room, so that their owner sends them anew.

@@ -72,7 +72,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		}
 		// Neither an export from before this node last served the slot, nor mere copies for a
 		// slot that it serves, can be newer than what is here.
-		outdated := r.from.Ask <= b.stamps[p.Slot] && !b.replacedByCopies(&r)
+		outdated := r.from.Ask <= b.stamps[p.Slot] && !b.replacedByCopies(&r) && !b.hasCrossed(&r)
 		if outdated || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && p.Changes.Len() == 0 {
 			if r.legacy && r.from.Ask != 0 {
 				b.slots.Decline(p.Slot, r.from)
@@ -350,14 +350,22 @@ func continued(all []reported, i int) bool {
 	return false
 }
 
-// isUnheard tells whether the agreement that exported a branch never reached its taker. That one then brings
-// a branch of its own which does not continue it, so it has fetched nothing.
+// isUnheard tells whether the agreement that exported a branch never reached its taker. Nobody else has asked for the slot
+// since, so the taker would now bring a branch that continues it, had it fetched anything.
 func (b *Barrier) isUnheard(slot uint16, c *exportedSlot, parts []reported) bool {
-	ofTaker := func(p reported) bool { return p.from.Peer == c.Peer && !p.legacy }
-	continues := func(p reported) bool { return p.Continues(&c.History) }
+	mayContinue := func(p reported) bool { return p.legacy || p.Continues(&c.History) }
 	whole := c.Entries > 0 && !c.passed && !c.legacy && b.state(slot) == Exported
 
-	return whole && slices.ContainsFunc(parts, ofTaker) && !slices.ContainsFunc(parts, continues)
+	return whole && b.alive(c.Peer) && !slices.ContainsFunc(parts, mayContinue)
+}
+
+// hasCrossed tells whether a member and this node have exported a slot to each other, and neither has heard of it. The
+// member's export is then older than this node's, but no part of it.
+func (b *Barrier) hasCrossed(r *reported) bool {
+	c, exported := b.exported[r.Slot]
+	mutual := exported && !c.passed && !c.legacy && !r.legacy && c.Peer == r.from.Peer
+
+	return mutual && r.from.Ask != 0 && !c.Continues(&r.History) && !r.Continues(&c.History)
 }
 
 // unexport makes an exported branch this node's own again.

@@ -40,6 +40,8 @@ type RunnerOptions struct {
 	Linked func() bool
 	// KeepCopies lets copies that have taken over stay, where they would fade.
 	KeepCopies bool
+	// HasClasses tells whether any keys are declared, whose copies must not wait; nil: never. It must not block.
+	HasClasses func() bool
 	// HoldsCopies tells whether this node is to keep the copies of a slot, for an owner that claims
 	// reserves; nil: never. It must not block.
 	HoldsCopies func(owner Peer, slot uint16) bool

@@ -88,6 +88,16 @@ func (l *Conns) dialMember(ctx context.Context, m topology.Member) (*respclient.
 	return conn, nil
 }
 
+// handoverLanes are those on which clients wait when a node takes its slots back.
+var handoverLanes = []Lane{Control, Keys, Batches, Forwards}
+
+// ReconnectTo is Reconnect on the other side of the cut, for a member that has returned.
+func (l *Conns) ReconnectTo(addr string) {
+	for _, lane := range handoverLanes {
+		l.lanes[lane].Forget(addr)
+	}
+}
+
 // Reconnect follows a cut of this node: the next calls by which it takes slots back go directly, on new connections.
 // Calls that are under way still get their replies.
 func (l *Conns) Reconnect() {
@@ -97,7 +107,7 @@ func (l *Conns) Reconnect() {
 		return
 	}
 
-	for _, lane := range []Lane{Control, Keys, Batches, Forwards} {
+	for _, lane := range handoverLanes {
 		for _, addr := range l.lanes[lane].Addrs() {
 			l.lanes[lane].Forget(addr)
 		}

@@ -1,0 +1,62 @@
+package handoff
+
+import "testing"
+
+// agreeInVain lets all nodes adopt targets and answer each other's Asks. No answer that exports entries arrives.
+func (w *world) agreeInVain(t *Targets) {
+	for node := range w.barriers {
+		w.adopt(node, t)
+	}
+
+	for range 5 {
+		batch := w.net
+		w.net = nil
+		for _, m := range batch {
+			if len(m.said.Exports) == 0 {
+				w.deliver(m)
+			}
+		}
+	}
+	w.net = nil
+}
+
+func (w *world) wantLatest(t *testing.T, owner int) {
+	t.Helper()
+	w.fetchAll()
+
+	if got := w.slots[owner].cells[0].value; got != w.latest[0] || !w.slots[owner].on[0] {
+		t.Errorf("node %d has version %d, want %d; it serves: %v", owner, got, w.latest[0], w.slots[owner].on[0])
+	}
+}
+
+func TestSlotThatReturnedFromATakerWithoutEntriesWasEmptied(t *testing.T) {
+	both := []int{0, 1}
+	w := newWorld(2, 1)
+	settle(w, targets(both, []int{0}))
+	w.write(0, 0, false)
+	*w.clock++
+
+	w.agreeInVain(targets(both, []int{1}))
+	settle(w, targets(both, []int{0}))
+	w.wantLatest(t, 0)
+}
+
+// A node returns from a cut, gives up its weight, and takes it back, while the agreements of both sides are overdue.
+func TestExportsThatCrossedLostTheWritesOfTheStandIn(t *testing.T) {
+	both := []int{0, 1}
+	w := newWorld(2, 1)
+	settle(w, targets(both, []int{0}))
+	w.write(0, 0, false)
+
+	*w.clock += 10_000
+	w.adopt(0, targets([]int{0}, []int{0}))
+	w.adopt(1, targets([]int{1}, []int{1}))
+	*w.clock += 10_000
+	w.write(1, 0, false)
+	*w.clock++
+
+	w.agreeInVain(targets(both, []int{0}))
+	w.agreeInVain(targets(both, []int{1}))
+	settle(w, targets(both, []int{0}))
+	w.wantLatest(t, 0)
+}
