@@ -94,6 +94,11 @@ func (t *target) push(c *change) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	t.pushLocked(c)
+}
+
+// pushLocked runs under mu.
+func (t *target) pushLocked(c *change) {
 	if !t.slots[copyFills].Has(c.slot) {
 		t.s.missed.add(t, c, unsent)
 	}
