@@ -120,6 +120,9 @@ func (m *memory) bookStanding() {
 	m.ledger.Set(ledger.Pools, pools, aheadOf(pools, crowdBytes))
 	m.ledger.Set(ledger.Moves, m.moveBytes(m.n.transfer.Figures()), 0)
 
+	// They are mapped beside the heap, where no measure sees them.
+	m.ledger.Set(ledger.Tables, 0, m.n.eng.TableBytes())
+
 	// Under a policy that refuses writes, that room would make some fail.
 	var garbage int64
 	if m.n.eng.Evicts() {

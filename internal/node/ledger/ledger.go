@@ -29,13 +29,14 @@ const (
 	Moves                      // slots whose entries are on their way
 	Replication                // batches for the holders of replicas
 	Training                   // of a dictionary
+	Tables                     // that say what each block of the entries belongs to
 	Garbage                    // room for it, so that a full node collects seldom
 	Rest                       // what nobody has booked
 	Purposes                   // their number
 )
 
 func (p Purpose) String() string {
-	return [Purposes]string{"buffers", "pools", "connections", "tracking", "scripts", "changes", "moves", "replication", "training", "garbage", "rest"}[p]
+	return [Purposes]string{"buffers", "pools", "connections", "tracking", "scripts", "changes", "moves", "replication", "training", "tables", "garbage", "rest"}[p]
 }
 
 const (

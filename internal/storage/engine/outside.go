@@ -47,6 +47,9 @@ func (e *Engine) ownBooked() int64 {
 	return departures + compression + e.HeirBytes()
 }
 
+// TableBytes is what the arena needs, outside the limit and the Go heap, to find the owners of its blocks when it is full.
+func (e *Engine) TableBytes() int64 { return e.arena.OwnerBytes(min(e.MaxBytes(), e.arena.Reach())) }
+
 // WindowBytes is Stats.WindowBytes without a lock.
 func (e *Engine) WindowBytes() int64 { return e.windows.Load() + e.offers.filterBytes.Load() }
 

@@ -70,3 +70,15 @@ func TestOutsideUnderNoeviction(t *testing.T) {
 	e.FitOutside()
 	mustSet(t, e, slotFor(4000), keyFor(4000), value, 0)
 }
+
+func TestTablesOfALargeArenaWereNotBooked(t *testing.T) {
+	e, err := New(Options{Now: newClock().now, MaxBytes: 8 << 30, NoBackground: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+
+	if got := e.TableBytes(); got != 8<<20 {
+		t.Errorf("8 GiB need %d bytes of tables, want 8 MiB", got)
+	}
+}

@@ -102,6 +102,9 @@ func (a *Arena) Open(limit int64, shards int, file *File) error {
 	return nil
 }
 
+// OwnerBytes is the size of the owner words for so many bytes of blocks.
+func (a *Arena) OwnerBytes(blockBytes int64) int64 { return (blockBytes >> a.BlockShift) * 4 }
+
 // vacate makes all blocks free.
 func (a *Arena) vacate() {
 	clear(a.taken)
