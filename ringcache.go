@@ -136,6 +136,10 @@ func (r *Node) nodeOptions(o Options) node.Options {
 
 // start opens node and server, in this order, and joins the cluster.
 func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Options) (*Node, error) {
+	if ln != nil {
+		no.RefuseClients = func() (func(), error) { return server.ServeLoading(r.serverOptions(&no, ln, o)) }
+	}
+
 	var err error
 	if r.n, err = node.Open(no); err != nil {
 		if ln != nil {
@@ -144,14 +148,12 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		return nil, err
 	}
 	if ln != nil {
-		_, more := server.ListenersOf(ctx)
-		denied := func(remote net.Addr) { r.n.Record(event.New(event.Denied, remote)) }
-		unsupported := func(u server.Unsupported) { r.n.Record(event.New(event.Unsupported, u.Command, u.Reason, u.Client)) }
-		r.srv, err = server.New(server.Options{Listener: ln, Handler: r.n, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile,
-			MoreListeners: more, Unprotected: !no.Protected(), Denied: denied, Unsupported: unsupported, Disabled: no.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
-			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
-			BufferLimit: o.BufferLimit, Zone: o.Zone, Single: o.Single, Version: o.Version, Logger: o.Logger,
-			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BatchDelay: o.BatchDelay, TLS: r.tls})
+		so := r.serverOptions(&no, ln, o)
+		_, so.MoreListeners = server.ListenersOf(ctx)
+		so.Handler = r.n
+		so.Denied = func(remote net.Addr) { r.n.Record(event.New(event.Denied, remote)) }
+		so.Unsupported = func(u server.Unsupported) { r.n.Record(event.New(event.Unsupported, u.Command, u.Reason, u.Client)) }
+		r.srv, err = server.New(so)
 		if err != nil {
 			return nil, errors.Join(err, ln.Close(), r.n.Close())
 		}
@@ -176,6 +178,15 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
+}
+
+// serverOptions returns those that need no open node.
+func (r *Node) serverOptions(no *node.Options, ln net.Listener, o Options) server.Options {
+	return server.Options{Listener: ln, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile,
+		Unprotected: !no.Protected(), Disabled: no.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
+		MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
+		BufferLimit: o.BufferLimit, Zone: o.Zone, Single: o.Single, Version: o.Version, Logger: o.Logger,
+		IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BatchDelay: o.BatchDelay, TLS: r.tls}
 }
 
 // Addr is the address that the node listens on, "" without a listener.

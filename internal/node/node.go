@@ -188,7 +188,7 @@ func openNode(o Options) (*Node, error) {
 	n.o.Engine.OnChange, n.o.Engine.RealTime = n.memory.changed, o.Now == nil
 	n.o.Engine.ToTick = n.clock.ToTick
 	began := time.Now()
-	if n.eng, err = engine.New(n.withCompression(n.o.Engine)); err != nil {
+	if err := n.openEngine(); err != nil {
 		return nil, err
 	}
 	took := time.Since(began)

@@ -132,6 +132,8 @@ type Options struct {
 	Now func() time.Time
 	// Wall is Now with those steps (tests).
 	Wall func() time.Time
+	// RefuseClients, if not nil, has clients answered with LOADING until stop is called: loading.go.
+	RefuseClients func() (stop func(), err error)
 	// OnShutdown is called once, on a goroutine of its own, when the node wants
 	// its process or embedder to close it: SHUTDOWN, or a later incarnation of
 	// its ID appeared.

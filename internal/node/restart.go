@@ -63,6 +63,8 @@ type warmNote struct {
 	Level feature.Level `json:",omitempty"`
 	// Farewells are missing up to release 108dd9a.
 	Farewells []handoff.Farewell `json:",omitempty"`
+	// HandedOver says that other members have taken its slots. It is missing up to release 0.1.0.
+	HandedOver bool `json:",omitempty"`
 }
 
 // previousBoot is the boot of the process that left the warm file; 0 if there is none.
@@ -150,7 +152,7 @@ func (n *Node) restore(took time.Duration) {
 	}
 	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle,
 		Addrs: note.Addrs, Farewells: note.Farewells, ClockBack: a.ClockBack > 0, Entries: a.Entries, Large: a.Entries > handoff.StepEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
-	whole := slices.ContainsFunc(report.Parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
+	whole := keepsASlot(report.Parts)
 	verifiable := n.eng.Now()-a.Stopped < handoff.KeepFor.Milliseconds() // later, the takers have forgotten their changes
 	n.warm = warmStart{restored: whole || (verifiable && a.Bytes > n.o.MaxMemory/leftOverShare), members: note.Addrs, noted: true}
 	if len(report.Parts) == 0 {
@@ -158,6 +160,11 @@ func (n *Node) restore(took time.Duration) {
 		return
 	}
 	n.log.Info("took over the entries of the previous process", append(args, "entries", a.Entries, "bytes", a.Bytes, "other_members_then", len(note.Members))...)
+}
+
+// keepsASlot tells whether a warm file has a slot that was given to no other member.
+func keepsASlot(parts []reconcile.Part) bool {
+	return slices.ContainsFunc(parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
 }
 
 // rejoin tries the members of the previous process, for a node that its seeds have left alone:
@@ -337,7 +344,7 @@ func (n *Node) describe() (note warmNote, saved *handoff.Set, spare bool) {
 	n.eng.TrimChanges(math.MaxInt64) // the report has them, and its encoding needs their memory
 	collect()
 	note = warmNote{ID: n.id, Cluster: n.o.ClusterName, Boot: n.boot, Report: report.Encode(), Seeking: report.Seeking, Level: feature.Current,
-		Farewells: report.Farewells}
+		Farewells: report.Farewells, HandedOver: n.handedOver.Load() && !keepsASlot(report.Parts)}
 	// Those that stop at the same moment may have left the latest View already.
 	for _, v := range append([]*topology.View{p.view}, p.previous...) {
 		for _, m := range v.Members() {

@@ -67,12 +67,12 @@ func (e *Engine) openFile(path string, copies bool) (err error) {
 
 // attach takes over what the previous process left in the file, or says why it
 // cannot. When it returns, the file is marked as in use. Nothing else runs yet.
-func (e *Engine) attach() error {
+func (e *Engine) attach(onLoad func(Load)) error {
 	if e.file == nil {
 		return nil
 	}
 	seed := e.seed
-	im, err := e.takeOver()
+	im, err := e.takeOver(onLoad)
 	if errors.Is(err, errs.ErrConfig) {
 		return fmt.Errorf("engine: %w", err) // the file is as it was
 	}
@@ -108,7 +108,7 @@ func (e *Engine) attach() error {
 
 // takeOver reads the file. errs.ErrConfig and an error of the system leave it for another attempt;
 // any other is the reason to start empty.
-func (e *Engine) takeOver() (*image, error) {
+func (e *Engine) takeOver(onLoad func(Load)) (*image, error) {
 	h, err := e.file.header()
 	if err == nil {
 		err = h.Layout.readableBy(e.layout())
@@ -126,12 +126,13 @@ func (e *Engine) takeOver() (*image, error) {
 	}
 	e.flattened = e.file.readFlatList(&h)
 	if h.Layout != e.layout() || !e.hasRoomFor(section) {
-		return e.convert(h.Layout, section, lead)
+		return e.convert(h.Layout, section, lead, onLoad)
 	}
 	im, err := e.decode(section)
 	if err != nil {
 		return nil, err
 	}
+	e.announceLoad(onLoad, im, &e.arena.Shape, 1)
 	if err := e.file.Load(&e.arena.Arena, im.chunks); err != nil {
 		return nil, err
 	}
@@ -140,6 +141,24 @@ func (e *Engine) takeOver() (*image, error) {
 	}
 	e.resumeClock(im, lead)
 	return im, nil
+}
+
+// Load is the reading of a file's entries. Any goroutine may look at it meanwhile.
+type Load struct {
+	Note  []byte // see Attachment; it must not be changed
+	Bytes int64  // of the entries in the file
+
+	passes int64
+	file   *arena.File
+}
+
+// Percent tells how much is done. It stays below 100.
+func (l Load) Percent() int64 { return min(100*l.file.Loaded.Load()/(l.passes*l.Bytes), 99) }
+
+func (e *Engine) announceLoad(onLoad func(Load), im *image, shape *arena.Shape, passes int64) {
+	if onLoad != nil {
+		onLoad(Load{Note: im.note, Bytes: int64(max(len(im.chunks), 1)) << shape.ChunkShift, passes: passes, file: e.file.File})
+	}
 }
 
 // hasRoomFor reports whether the blocks of a section of this layout lie within the memory limit.

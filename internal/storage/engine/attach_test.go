@@ -487,3 +487,33 @@ func TestReplicasThatSharePagesWithServedSlotsAreNotSaved(t *testing.T) {
 		}
 	}
 }
+
+func TestLoadTellsItsNoteAndProgress(t *testing.T) {
+	for name, next := range map[string]int64{"the same limit": 16 << 20, "converted": 8 << 20} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "arena")
+			c := newClock()
+			o := Options{Now: c.now, MaxBytes: 16 << 20}
+			e := reopen(t, path, o)
+			for i := range 12_000 {
+				mustSet(t, e, slotFor(i), keyFor(i), make([]byte, 1000), 0)
+			}
+			if _, err := e.CloseWith(CloseOptions{Note: []byte("a note")}); err != nil {
+				t.Fatal(err)
+			}
+
+			var load Load
+			var atFirst int64
+			o.MaxBytes = next
+			o.OnLoad = func(l Load) {
+				load = l
+				atFirst = l.Percent()
+			}
+			reopen(t, path, o)
+
+			if string(load.Note) != "a note" || load.Bytes < 12e6 || atFirst != 0 || load.Percent() < 85 {
+				t.Errorf("note %q, %d bytes, from %d to %d %%", load.Note, load.Bytes, atFirst, load.Percent())
+			}
+		})
+	}
+}

@@ -35,7 +35,7 @@ type conversion struct {
 // convert fills an empty engine from a file that it cannot take over as it is. Unless the file
 // lives in memory, it is only read. One in memory is given back to the system as it is read, so
 // that old and new together need no more memory than the larger one.
-func (e *Engine) convert(layout fileLayout, section []byte, lead int64) (*image, error) {
+func (e *Engine) convert(layout fileLayout, section []byte, lead int64, onLoad func(Load)) (*image, error) {
 	old, err := describedBy(layout, e.now)
 	if err != nil {
 		return nil, err
@@ -44,6 +44,7 @@ func (e *Engine) convert(layout fileLayout, section []byte, lead int64) (*image,
 	if err != nil {
 		return nil, err
 	}
+	e.announceLoad(onLoad, im, &old.arena.Shape, 2) // one pass verifies, and one stores
 	if err := e.file.Verify(&old.arena.Shape, im.chunks); err != nil {
 		return nil, err
 	}
@@ -118,6 +119,7 @@ func (c *conversion) read(b []byte, block, blocks uint32) error {
 	if _, err := c.e.file.ReadAt(b, at); err != nil {
 		return err
 	}
+	c.e.file.Loaded.Add(int64(len(b)))
 	c.e.file.Punch(at, int64(blocks)<<shift)
 	return nil
 }

@@ -101,6 +101,8 @@ type Options struct {
 	Compressors int
 	File        string // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
 	CopyToFile  bool   // File is written at Close even if it lies in memory, where it would else be the arena itself
+	// OnLoad, if not nil, is called before New reads the entries of File.
+	OnLoad func(Load)
 }
 
 // Engine is a memory-bounded cache of bytes, split into 16384 slots.
@@ -253,7 +255,7 @@ func New(o Options) (*Engine, error) {
 	e.compression.curator.init(e, o.Compressors)
 	e.SetCompressRules(o.CompressRules)
 	e.SetKeyClasses(o.KeyClasses) // a warm file may have more than fits
-	if err := e.attach(); err != nil {
+	if err := e.attach(o.OnLoad); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
 	}
 	for i := range e.shards {

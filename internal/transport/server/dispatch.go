@@ -154,6 +154,8 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 		s.w.Error("NOPERM the link secret opens nothing but the cluster link")
 	case !s.authed && !s.peer && !cmd.Flags.Has(command.NoAuth):
 		s.w.Error("NOAUTH Authentication required.")
+	case s.srv.loading && !cmd.Flags.Has(command.NoAuth):
+		s.w.Error(errLoading)
 	case s.Restricted() && !s.permit(cmd, args):
 	case s.inSubscribeMode() && !allowedInSubscribeMode(cmd.ID):
 		s.refuseInSubscribeMode(cmd)

@@ -178,6 +178,8 @@ type Server struct {
 	o   Options
 	log *slog.Logger
 
+	loading bool // see ServeLoading
+
 	users       *acl.Users
 	failures    failures // of logins
 	unsupported unsupportedLedger

@@ -27,6 +27,8 @@ var (
 type File struct {
 	*os.File
 	Live bool // it lives in memory, and is the memory of the arena itself
+
+	Loaded atomic.Int64 // bytes of chunks that have been read
 }
 
 // NewFile wraps an open file.
@@ -127,6 +129,8 @@ func (af *File) Verify(a *Shape, chunks []Chunk) error {
 }
 
 func (af *File) readChunk(b []byte, a *Shape, c *Chunk) error {
+	defer af.Loaded.Add(int64(len(b)))
+
 	switch _, err := af.ReadAt(b, a.FileOffset(c.Index)); {
 	case errors.Is(err, io.EOF):
 		return ErrTruncated
