@@ -72,8 +72,9 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		}
 		// Neither an export from before this node last served the slot, nor mere copies for a
 		// slot that it serves, can be newer than what is here.
-		outdated := r.from.Ask <= b.stamps[p.Slot] && !b.replacedByCopies(&r) && !b.hasCrossed(&r)
-		if outdated || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && p.Changes.Len() == 0 {
+		outdated := r.from.Ask <= b.stamps[p.Slot] && !b.hasCrossed(&r)
+		mereCopies := !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && p.Changes.Len() == 0
+		if (outdated || mereCopies) && !b.replacedByCopies(&r) {
 			if r.legacy && r.from.Ask != 0 {
 				b.slots.Decline(p.Slot, r.from)
 				continue

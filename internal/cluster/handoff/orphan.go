@@ -133,16 +133,14 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 	b.unmerged[slot] = all
 }
 
-// replacedByCopies tells whether an export is that of a giver which was only frozen, and whose agreement never
-// arrived. The branch here began from its copies, which are about to give way to it. Nothing of the export was ever
-// fetched, so the merge can judge it by the changes here, like the branch of any owner that returns.
+// replacedByCopies tells whether the branch here began from copies of an exported one, and is about to give way to it.
+// The entries of that export are needed, however old it is, and even if they once were copies themselves. Nothing of it
+// was ever fetched, so the merge can judge it by the changes here, like the branch of any owner that returns.
 func (b *Barrier) replacedByCopies(r *reported) bool {
 	h := b.history[r.Slot]
-	if h == nil || r.from.Ask == 0 || r.legacy || !r.Live || h.Continues(&r.History) {
+	if h == nil || r.from.Ask == 0 || r.legacy || h.Continues(&r.History) {
 		return false
 	}
 
-	gap, copied := h.CopiedFrom()
-
-	return copied && gap.Holder.Process == r.from.Peer.Process() && r.Covers(gap.Holder)
+	return slices.ContainsFunc(h.Gaps, func(g reconcile.Gap) bool { return g.Copied && r.Covers(g.Holder) })
 }

@@ -1,6 +1,10 @@
 package handoff
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+)
 
 // agreeInVain lets all nodes adopt targets and answer each other's Asks. No answer that exports entries arrives.
 func (w *world) agreeInVain(t *Targets) {
@@ -59,4 +63,24 @@ func TestExportsThatCrossedLostTheWritesOfTheStandIn(t *testing.T) {
 	w.agreeInVain(targets(both, []int{1}))
 	settle(w, targets(both, []int{0}))
 	w.wantLatest(t, 0)
+}
+
+// The owner gives up its weight as it returns, so its stand-in never stops serving. Its own entries were copies once.
+func TestCopiesGaveWayToAnOwnerWhoseEntriesWereIgnored(t *testing.T) {
+	b, _, _ := copied(t)
+	b.o.KeepCopies = true
+	b.Adopt(targets([]int{0}, []int{0}))
+	gap, _ := b.history[0].CopiedFrom()
+
+	b.Adopt(targets([]int{0, 1}, []int{0}))
+	earlier := reconcile.Gap{Holder: reconcile.Term{Process: 99}, Copied: true}
+	history := reconcile.History{Terms: []reconcile.Term{gap.Holder}, Gaps: []reconcile.Gap{earlier}}
+	b.noteInventory(Peer{nodeID(1), 1}, &Answer{
+		Exports:   []ExportedSlots{{b.lastAsk, []Range{{First: 0, Last: 0}}}},
+		Inventory: &reconcile.Inventory{Parts: []reconcile.Part{{Branch: reconcile.Branch{History: history, Entries: 7}}}},
+	})
+
+	if parts := b.unmerged[0].parts; len(parts) != 1 || parts[0].Entries != 7 || parts[0].from.Ask == 0 {
+		t.Errorf("the owner's entries will not be fetched: %+v", parts)
+	}
 }
