@@ -25,7 +25,7 @@ func TestOnlyASlowLoadAfterAHandoverRefusesClients(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			var refused time.Duration
 			slowDisk := func(o *node.Options) {
-				o.Engine.OnLoad = func(engine.Load) { time.Sleep(tc.load) }
+				o.Engine.OnLoad = func(engine.Load) { pass(tc.load) }
 				o.RefuseClients = func() (func(), error) {
 					began := time.Now()
 					return func() { refused += time.Since(began) }, nil
