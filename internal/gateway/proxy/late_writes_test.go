@@ -109,13 +109,17 @@ func TestTimedOutWritesUndidLaterOnes(t *testing.T) {
 
 		frozen.Store(true)
 		write("late")
+		sim.Net.Block("a", "b", true) // or b, which is idle, would ask a and find it running
 		sim.Rumours.Bury(sim.ID("b"), sim.ID("a"))
 		<-time.After(time.Second)
 		for _, key := range keys {
-			sim.Do("b", "SET", key, "newer")
+			if reply := sim.Do("b", "SET", key, "newer"); reply.Text() != "OK" {
+				t.Fatalf("the stand-in answers %q", reply.Text())
+			}
 		}
 
 		clocks.Away("a", 20*time.Second)
+		sim.Net.Block("a", "b", false)
 		sim.Rumours.Tell(sim.ID("b"), sim.ID("a"))
 		<-time.After(3 * time.Second)
 		frozen.Store(false)
