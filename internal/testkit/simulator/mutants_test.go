@@ -120,6 +120,14 @@ var mutants = []mutant{
 		finding: "lost",
 	},
 	{
+		name:    "an empty owner ignores the copies in a warm file",
+		file:    "handoff/open.go",
+		right:   "!p.Stored && p.HasCopies()",
+		wrong:   "p.HasCopies()",
+		script:  "blackout-after-a-crash-and-a-stop",
+		finding: "lost",
+	},
+	{
 		name:    "an unplugged node answers without a check",
 		file:    "../node/selfcheck/seclusion.go",
 		right:   "s.phase.CompareAndSwap(unused, due)",
