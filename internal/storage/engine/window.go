@@ -212,12 +212,15 @@ func (e *Engine) RenewWindow(slot uint16) (gen uint64) {
 	}
 
 	i := e.place(slot)
-	touched := old.n+len(old.barred)+len(old.purged) > 0
 	listed := s.log.unlisted != nil && s.log.unlisted[i] < old.opened
 
 	// Where arrivals replace entries, only the filter protects the new ones.
-	if touched && listed && !old.replace && !s.served(i) {
+	if old.n > 0 && listed && !old.replace && !s.served(i) {
 		st.win = &window{gen: e.windowGen.Add(1), opened: old.opened, max: old.max, listsFrom: old.listsFrom, earlier: old}
+
+		// A flush reaches the nodes one after the other, so the source may not have had it yet.
+		st.win.barred = slices.Clone(old.barred)
+		st.win.purged = slices.Clone(old.purged)
 	}
 
 	return st.win.gen
