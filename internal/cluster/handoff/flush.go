@@ -79,7 +79,9 @@ func (f flushHold) overtake(b *Barrier, parts []reported) {
 	}
 	for i := range parts {
 		p := &parts[i]
-		if p.from.Ask == 0 || !p.Live || !b.gained.Has(p.Slot) {
+		// Copies have no log, so their owner may have had the flush, and the writes since would go for nothing.
+		mereCopies := !p.Live && p.HasCopies() && p.Changes.Len() == 0
+		if p.from.Ask == 0 || mereCopies || !b.gained.Has(p.Slot) {
 			continue
 		}
 		if missed(p, f.all, p.Changes.Flushed) {
