@@ -127,6 +127,8 @@ func (c *copies) planCopies(p *published) (again bool) {
 			Addr:     m.Addr(),
 			Measures: level.Has(feature.KeptCopies),
 			Steady:   level.Has(feature.SteadyCopies),
+
+			TakesDeadlines: level.Has(feature.OfferedDeadlines),
 		})
 		if p.isSelf(i) {
 			placement.Self = i

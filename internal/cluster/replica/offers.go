@@ -41,7 +41,7 @@ func parseProof(proofs []byte) (p proof, rest []byte) {
 	return proof{true, int64(n - 1), binary.BigEndian.Uint64(proofs[size:])}, proofs[size+digestBytes:]
 }
 
-// matches tells whether a copy is as good as the value would be. late is how long its Batch has waited.
+// matches tells whether a copy is as good as the value would be, if need be with a shorter TTL. late is how long its Batch has waited.
 func (p proof) matches(tx *engine.Txn, key []byte, late int64) bool {
 	if !p.given {
 		return true
@@ -52,9 +52,15 @@ func (p proof) matches(tx *engine.Txn, key []byte, late int64) bool {
 		return false
 	}
 
-	longer := deadline - (tx.Now() + p.ttl - late)
-
-	return deadline == 0 || (longer <= copyMargin && longer >= -ttlSlack)
+	offered := tx.Now() + p.ttl - late
+	switch longer := deadline - offered; {
+	case deadline == 0:
+		return true
+	case longer > copyMargin: // as in every reserve: an import has shortened the owner's TTL by its own way
+		return tx.ShortenReplica(key, offered)
+	default:
+		return longer >= -ttlSlack
+	}
 }
 
 // addOffers makes offers of the list of the Batch.

@@ -26,6 +26,8 @@ type Target struct {
 	Measures bool
 	// Steady says that it has feature.SteadyCopies.
 	Steady bool
+	// TakesDeadlines says that it has feature.OfferedDeadlines.
+	TakesDeadlines bool
 }
 
 // Placement is what a View says about copies. Its numbers are indexes into Members.

@@ -88,6 +88,9 @@ func (t *target) set(slot uint16, to slotCopy) {
 	if to != copyWaits && to != copyOpening {
 		t.behind.Remove(slot)
 	}
+	if to < copyOpening {
+		t.echoes.forget(slot)
+	}
 	if !to.refills() {
 		t.overflow.slots.Remove(slot)
 	}

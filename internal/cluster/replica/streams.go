@@ -162,6 +162,9 @@ func (s *Streams) target(to Target) *target {
 	if to.Steady {
 		t.steady.Store(true)
 	}
+	if to.TakesDeadlines {
+		t.takesDeadlines.Store(true)
+	}
 	return t
 }
 

@@ -71,6 +71,10 @@ const (
 
 	// Renewals adds format 9 of the inventory, in which a change log tells renewals from writes and deletes.
 	Renewals Level = 7
+	// LongReturns waits for a member that has saved for as long as return-within says.
+	LongReturns = Renewals
+	// OfferedDeadlines gives a copy the time to live of an offer, if only that differs, and does not ask for its value.
+	OfferedDeadlines = Renewals
 
 	// Current is the level of this build.
 	Current = Renewals

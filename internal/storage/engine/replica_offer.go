@@ -79,3 +79,19 @@ func (t *Txn) Digest(key []byte) (digest uint64, deadline int64) {
 
 	return xxh3.Hash(it.Value) + uint64(it.Type), it.Deadline
 }
+
+// ShortenReplica gives a copy an earlier deadline, and reports whether it could do so in place.
+func (t *Txn) ShortenReplica(key []byte, deadline int64) bool {
+	w := write{mutation: t.mutation(byNode, EventTTL, key)}
+	w.deadline = deadline
+	w.now = t.Now()
+
+	l, r := t.s.before(&w.mutation)
+	if l == 0 || w.lapses() || !t.st.takesCopies() || t.s.formOf(deadline) != r.form() || deadline > t.s.deadline(r) {
+		return false
+	}
+
+	defer t.mutated()
+
+	return t.s.setDeadline(&w, l)
+}
