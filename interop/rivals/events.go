@@ -31,6 +31,7 @@ var usualEvents = []string{"bulk", "rolling", "in-place", "join", "drain", "free
 var events = map[string]event{
 	"bulk":     {script: (*run).bulk},
 	"rolling":  {script: (*run).rolling, away: 1},
+	"restart":  {script: func(r *run, ctx context.Context) error { return r.cluster.Restart(ctx, r.victim) }, away: 1},
 	"in-place": {script: func(r *run, ctx context.Context) error { return r.cluster.RestartInPlace(ctx) }},
 	"join":     {script: func(r *run, ctx context.Context) error { return r.cluster.Join(ctx) }, adds: 1},
 	"drain":    {script: func(r *run, ctx context.Context) error { return r.cluster.Drain(ctx, r.victim) }, adds: -1, away: 1},

@@ -52,6 +52,14 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 		return reportAll(o.dir, stdout)
 	}
 
+	if roundTrip := o.settings[0].RoundTrip; roundTrip > 0 {
+		stop, err := keepDistance(ctx, roundTrip)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+
 	var failures []error
 	progress := log.New(stderr, "", log.Ltime)
 	for _, s := range o.settings {

@@ -150,6 +150,7 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Memory, "memory", 128, "MiB on each machine, for entries and replicas")
 	flags.IntVar(&s.Replicas, "replicas", 1, "replicas of each slot")
 	flags.IntVar(&s.Millicores, "millicores", 0, "CPU limit of each machine, once it is filled")
+	flags.DurationVar(&s.RoundTrip, "round-trip", 0, "between machines, and from clients to them; it needs a network namespace and /dev/net/tun")
 	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
 	flags.StringVar(&s.ProxyFlags, "proxy-flags", "", "further flags of the proxy, such as '--fail-fast=on'")
 	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-samples 10'")
@@ -200,6 +201,7 @@ func (s setting) check() error {
 		within("memory", s.Memory, 16, 1<<20),
 		within("replicas", s.Replicas, 0, 2),
 		within("millicores", s.Millicores, 0, 64_000),
+		within("round-trip", s.RoundTrip, 0, 200*time.Millisecond),
 		within("valkey-factor", s.ValkeyFactor, 0.1, 10),
 		within("timeout", s.Timeout, 2*waitLimit, time.Minute),
 		within("row-ttl", s.RowTTL, 0, lifetime*time.Second),

@@ -32,6 +32,7 @@ var trafficColumns = []column{
 		return percent(p.Counts[loads]-p.BeforeWatch[loads], p.Counts[reads]-p.BeforeWatch[reads])
 	}},
 	{"failed requests", count(failedRequests)},
+	{"slower than 20 ms", count(slowRequests)},
 	{"p99, ms", func(p *period) string { return fmt.Sprintf("%.1f", 1000*p.P99.Seconds()) }},
 }
 

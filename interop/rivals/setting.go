@@ -75,6 +75,7 @@ type setting struct {
 
 	Overload  time.Duration `json:"overload_ns"`
 	RowTTL    time.Duration `json:"row_ttl_ns,omitempty"`
+	RoundTrip time.Duration `json:"round_trip_ns,omitempty"`
 	Coarse    bool          `json:"coarse,omitempty"`
 	Turnover  bool          `json:"turnover,omitempty"`
 	SkipAfter bool          `json:"skip_after,omitempty"`
@@ -183,6 +184,9 @@ func (s setting) String() string {
 	}
 	if s.Millicores > 0 {
 		item("CPU limit: %d millicores a machine", s.Millicores)
+	}
+	if s.RoundTrip > 0 {
+		item("A round trip to a server takes %v", s.RoundTrip)
 	}
 	if s.Coarse {
 		item("Requests come in bursts and costs are seldom sampled, so only the counts hold")

@@ -17,6 +17,7 @@ const (
 	loads          counter = "loads" // reads that missed or failed
 	misses         counter = "misses"
 	failedRequests counter = "failed_requests"
+	slowRequests   counter = "slow_requests" // see slowAfter
 	lostLogins     counter = "lost_logins"
 	lostPromised   counter = "lost_logins_within_quota" // and confirmed
 	crawled        counter = "sessions_of_crawlers"
