@@ -145,6 +145,9 @@ type Options struct {
 	// that miss a key of a class fail with ErrUnavailable, for at most this long after the first node began to
 	// serve. By default they miss.
 	AwaitMembers time.Duration
+	// ReturnWithin is how long a member may take to save and load its warm file, at most an hour. The others wait
+	// so long before they evict for replicas, and the file stays usable. By default that is two minutes and ten.
+	ReturnWithin time.Duration
 	// Weight is the node's share of the slots relative to others; default 1, at most
 	// 100. With OwnsNothing, or any negative weight, it takes none. A weight that was
 	// set at run time and saved in DataDir overrides this field until the field changes.

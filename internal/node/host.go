@@ -95,6 +95,7 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.DrainLimit().Milliseconds(), 1), n.o.Engine.File != "", n.copies.copiesMissing()
 	f.Version = n.o.Release
 	f.UnsteadyMS = n.health.steadiness.remaining(n.clock.Now()).Milliseconds()
+	f.NeedsReturnWithinMS = n.warm.shortWait.Milliseconds()
 	f.Removals = n.removals()
 	f.Withheld = n.withheld()
 	f.Replicas = n.o.Replicas

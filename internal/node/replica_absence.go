@@ -21,7 +21,7 @@ func (c *copies) noteAbsences(old, v *topology.View, members []membership.Peer) 
 		}
 
 		if c.receiver.SealedBy(handoff.Peer{ID: m.ID, Boot: m.Boot}) {
-			c.n.eng.KeepPlaceOfSaved()
+			c.n.keepPlaceOfSaver()
 		} else {
 			c.n.eng.KeepPlace(m.Refused && setting.RebuildsEagerly(c.n.o.ReplicaRebuild))
 		}

@@ -89,6 +89,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	b.starved = ((b.rechecking && b.starved) || b.now().Sub(b.rechecked) >= timing.Starved) && !b.awaitsFiles()
 	b.longAway = ((b.rechecking && b.longAway) || stood >= longStandstill) && !b.awaitsFiles()
 	b.rechecking, b.suspended = true, false
+	b.standIns = nil
 	return b.askEverybody()
 }
 

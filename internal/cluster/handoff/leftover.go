@@ -116,7 +116,11 @@ func (b *Barrier) adoptLeftOver(slot uint16, others []reported) (adopted bool) {
 func (b *Barrier) expireLeftOver(now time.Time) {
 	for slot, rest := range b.leftOver {
 		given := rest.history.Given
-		if now.UnixMilli()-given[len(given)-1].At >= KeepFor.Milliseconds() {
+		overdue := now.UnixMilli()-given[len(given)-1].At >= KeepFor.Milliseconds()
+
+		// The slots that a drain has moved between the others return with the saver. Keys of a class do not wait for that.
+		holdsClassesUp := b.copies.CrowdedOut(slot) && b.o.HasClasses != nil && b.o.HasClasses()
+		if overdue && (!now.Before(b.saverUntil) || holdsClassesUp) {
 			b.dropLeftOver(slot)
 		}
 	}

@@ -52,7 +52,7 @@ func (b *Barrier) expireLoans() {
 	case b.loans.slots.Empty():
 	case b.cur.anyLeaves():
 		b.loans.until = b.now().Add(KeepFor)
-	case b.now().After(b.loans.until):
+	case b.now().After(b.loans.until) && b.now().After(b.saverUntil):
 		lent := b.loans.slots
 		lent.Each(b.forgetLoan)
 	}

@@ -49,6 +49,8 @@ type RunnerOptions struct {
 	Steady func(Peer) bool
 	// Moves may be nil without HoldsCopies and Steady.
 	Moves Moves
+	// ReturnWithin is how long a member that saves may take to be back; nil or 0: the usual times hold. It must not block.
+	ReturnWithin func() time.Duration
 	// Peers is the node's estimate of the others; nil: one of the Runner's own.
 	Peers *timing.Peers
 
@@ -80,7 +82,7 @@ type Runner struct {
 	holdingSince time.Time // when the givers were first asked to give the present step up
 	released     Set       // for which last Asks have left, so nobody may be serving them
 
-	stepping   atomic.Bool // see Stepping
+	standIns   atomic.Pointer[[]standIn] // nil: no steps are taken
 	opening    opening
 	agreements map[uint64]datedAsk // by ID; see renewAgreements
 	promises   promises
@@ -96,6 +98,7 @@ func NewRunner(o RunnerOptions) *Runner {
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
+	r.b.awaiting = r.rec.AwaitSaver
 	r.b.o = o
 	r.rec.Seek(o.Seeds)
 	if r.o.Logger == nil {
@@ -128,7 +131,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.rec.Suspect(suspects || t.anyLeaves())
 	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
-	r.stepping.Store(r.b.step != 0)
+	r.publishSteps()
 	r.opening.note(r.b)
 	then()
 	r.changed.Notify()
@@ -193,6 +196,7 @@ func (r *Runner) depart(ctx context.Context, a Ask, awaited bool) bool {
 	}
 	if a.Last {
 		r.released.AddRanges(a.Ranges...)
+		r.publishSteps()
 	}
 	r.taking = r.taking || a.Last && a.ID != 0 && !r.b.gained.Empty()
 	return true
@@ -207,6 +211,9 @@ func (r *Runner) Release(q Request) Answer {
 	}
 	a, asks := r.b.Release(q)
 	r.start(asks)
+	if q.Which && !r.b.retired && (a.Ready || a.Agreed) {
+		a.Serves = r.b.servedFor(q.From.ID)
+	}
 	if a.Long {
 		r.promises.give(q.From.ID)
 	}
@@ -277,9 +284,6 @@ func (r *Runner) Retire() {
 // Changed returns a channel that is closed at the next change of serving bits or targets.
 func (r *Runner) Changed() <-chan struct{} { return r.changed.Changed() }
 
-// Stepping tells whether slots are being taken in steps. It takes no lock.
-func (r *Runner) Stepping() bool { return r.stepping.Load() }
-
 // Progress returns how many slots wait to be opened here and how many are still
 // served for another owner.
 func (r *Runner) Progress() (gained, lost int) {
@@ -308,7 +312,7 @@ func (r *Runner) remindLoop() {
 			r.start(r.b.Reminders())
 			r.start(r.b.askPartialAgain())
 			dropped, since := r.b.Tick()
-			if !r.b.lost.Empty() || !r.b.gained.Empty() || !r.b.later.Empty() {
+			if r.b.awaitsMoves() {
 				r.rec.Moving()
 			}
 			r.rec.Tick(since)

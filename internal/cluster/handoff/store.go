@@ -76,8 +76,9 @@ type Import struct {
 	Afresh bool
 	Lent   bool // the source keeps what finds no room here
 	// Saved: it does so for a restart, in its warm file.
-	Saved  bool
-	Legacy bool // the source cannot repeat a batch
+	Saved      bool
+	BackWithin time.Duration // if so, see RunnerOptions.ReturnWithin
+	Legacy     bool          // the source cannot repeat a batch
 }
 
 // Reason says why entries were dropped that had neither expired nor been evicted or deleted.

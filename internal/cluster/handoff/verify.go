@@ -150,7 +150,7 @@ func (b *Barrier) renewEmpty() {
 
 // holdsBack tells whether this node has branches from its warm file that it does not export yet.
 func (b *Barrier) holdsBack() bool {
-	return !b.owning && b.roster.Last.Process != 0 && len(b.parked) > 0
+	return b.keepsFile() && b.roster.Last.Process != 0 && len(b.parked) > 0
 }
 
 // askPartialAgain returns Asks for the members that held branches back when they last agreed, and own slots now.

@@ -20,12 +20,12 @@ import (
 
 // The barrier on the wire. Unknown words are ignored.
 //
-//	RC.RELEASE <view> <ranges> <ID of the member> [PREPARE] [LONG] [NOCOPIES] BOOT <boot> [REPORT <ask>]
+//	RC.RELEASE <view> <ranges> <ID of the member> [PREPARE] [LONG] [NOCOPIES] [WHICH] BOOT <boot> [REPORT <ask>]
 //	           [PULL <boot> <ask> <ranges, or = for all>]
 //
 //	-RCNOTYET <why>
-//	+READY
-//	OK [<served>] [LONG] [UP <ms>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
+//	+READY [SERVES <ranges>]
+//	OK [<served>] [SERVES <ranges>] [LONG] [UP <ms>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
 //	   [BACKUP <process of the giver> <ranges> ...] [ORPHAN <process of the giver> <ranges> ...]
 //	   [SEALED <ranges> <slot>:<key in base64> ...]
 //
@@ -47,6 +47,9 @@ func (a *Ask) Command(boot uint64) []byte {
 	}
 	if a.NoCopies {
 		args = append(args, "NOCOPIES")
+	}
+	if a.Which {
+		args = append(args, "WHICH")
 	}
 	args = append(args, "BOOT", own, "REPORT", id)
 	switch {
@@ -71,6 +74,8 @@ func ParseRequest(from topology.NodeID, args [][]byte) (q Request, err error) {
 			q.Long = true
 		case word == "NOCOPIES":
 			q.NoCopies = true
+		case word == "WHICH":
+			q.Which = true
 		case word == "BOOT":
 			err = ParseNumbers(rest, &q.From.Boot)
 		case word == "REPORT":
@@ -103,9 +108,7 @@ var errNumber = errors.New("value is not an integer or out of range")
 // Write encodes the answer.
 func (a *Answer) Write(w *resp.Writer) {
 	switch text := a.text(); {
-	case a.Ready:
-		w.Simple("READY")
-	case !a.Agreed:
+	case !a.Agreed && !a.Ready:
 		w.Error(replycode.NotYet + " " + a.Why)
 	case a.Inventory != nil && len(a.Farewells) > 0:
 		farewells, _ := json.Marshal(a.Farewells) // all of their values can be encoded
@@ -126,8 +129,14 @@ func (a *Answer) Write(w *resp.Writer) {
 
 func (a *Answer) text() string {
 	words := []string{"OK"}
+	if a.Ready {
+		words[0] = "READY"
+	}
 	if len(a.Served) > 0 {
 		words = append(words, FormatRanges(a.Served))
+	}
+	if len(a.Serves) > 0 {
+		words = append(words, "SERVES", FormatRanges(a.Serves))
 	}
 	if a.Long {
 		words = append(words, "LONG")
@@ -182,15 +191,19 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	switch {
 	case v.Kind == resp.Error:
 		return Answer{Why: v.Text()}, nil
-	case v.Text() == "READY":
-		return Answer{Ready: true}, nil
-	case len(words) == 0 || words[0] != "OK":
+	case len(words) == 0 || (words[0] != "OK" && words[0] != "READY"):
 		return Answer{}, fmt.Errorf("%w: answer %.40q to RC.RELEASE", errs.ErrProtocol, v.Text())
 	}
 	ranges := func(text string) []Range {
 		rs, bad := ParseRanges(text)
 		err = cmp.Or(err, bad)
 		return rs
+	}
+	if i := slices.Index(words, "SERVES"); i > 0 && i+1 < len(words) {
+		a.Serves = ranges(words[i+1])
+	}
+	if words[0] == "READY" {
+		return Answer{Ready: err == nil, Serves: a.Serves}, err
 	}
 	if len(words) > 1 && words[1][0] <= '9' {
 		a.Served = ranges(words[1])

@@ -52,6 +52,7 @@ type Recorder struct {
 	found   map[topology.NodeID]bool  // the addresses of the members, likewise
 	members map[topology.NodeID]bool  // of the latest View: whether each owns slots
 	absent  map[topology.NodeID]int64 // until when each is waited for
+	savers  map[topology.NodeID]int64 // members that drain into a warm file, and for how long each will be waited for
 	alone   int64                     // until when a node that found no running cluster expects others; 0: it found one
 	met     bool
 	owned   bool // some View has had an owner
@@ -67,7 +68,7 @@ type Recorder struct {
 
 // NewRecorder makes the recorder of a node; seeded says that it has a way to look for others.
 func NewRecorder(log Log, seeded bool) *Recorder {
-	return &Recorder{log: log, seeded: seeded, absent: map[topology.NodeID]int64{}}
+	return &Recorder{log: log, seeded: seeded, absent: map[topology.NodeID]int64{}, savers: map[topology.NodeID]int64{}}
 }
 
 // SeedID stands for whoever runs at an address among the nodes that are waited for. That of the
@@ -110,9 +111,13 @@ func (r *Recorder) Members(members map[topology.NodeID]bool) {
 		if owned {
 			r.Expect(id, now+diedFor)
 		} else {
-			r.Expect(id, now+leftFor)
+			r.Expect(id, now+max(leftFor, r.savers[id]))
 		}
 	}
+	maps.DeleteFunc(r.savers, func(id topology.NodeID, _ int64) bool {
+		_, member := members[id]
+		return !member
+	})
 	r.met = r.met || len(members) > 1
 	for id, owns := range members {
 		if owns { // a node that is still joining has not brought its branches yet
@@ -154,6 +159,11 @@ func (r *Recorder) Expect(id topology.NodeID, until int64) {
 		}
 		r.begin(now)
 	}
+}
+
+// AwaitSaver says for how long a member that drains into a warm file is expected back once it has left.
+func (r *Recorder) AwaitSaver(id topology.NodeID, wait time.Duration) {
+	r.savers[id] = wait.Milliseconds()
 }
 
 // Absent returns the nodes that are waited for, and until when.

@@ -21,6 +21,7 @@ const (
 	MaxClusterName   = 128 // bytes
 	MinClusterSecret = 16  // bytes
 	MaxJoinSteps     = 64
+	MaxReturnWithin  = time.Hour // so long are the changes of a slot kept at most
 )
 
 // Values is ringcache.Options for the packages below the root, and is documented there.
@@ -44,6 +45,7 @@ type Values struct {
 	DataDir, WarmDir           string
 	ServeUnverified            bool
 	AwaitMembers               time.Duration
+	ReturnWithin               time.Duration
 	Weight                     float64
 	JoinSteps                  int
 	MissBudget                 float64
@@ -256,6 +258,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "serve the entries of a warm file for five to ten minutes even if a missing node may have changed them; by default they are withheld until it is back"},
 		{Name: "await-members", Default: "0", Example: "20s", Kind: duration(&v.AwaitMembers, 0, 10*time.Minute), UnlessSame: "after a stop of all, some nodes let sessions miss sooner than others",
 			Usage: "after a stop of all nodes, reads and renewals that miss a key of a class get RCSTARTING until every node is back, for at most this long after the first began to serve; with 0 they miss, which ends sessions"},
+		{Name: "return-within", Default: "0", Example: "15m", Kind: duration(&v.ReturnWithin, 0, MaxReturnWithin), UnlessSame: "some nodes give up sooner than others on a node that saves, which costs keys",
+			Usage: "how long a node may take to save and load its warm file; the others wait so long before they evict for replicas of its cold keys, by default two minutes, and its file stays usable, by default for ten; crashes keep those defaults"},
 		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy), serverDefault: true, UnlessSame: evictsByNode,
 			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows the older setting classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
 		{Name: "key-classes", Example: "sessions high session:* cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses), UnlessSame: followsOwnRules,

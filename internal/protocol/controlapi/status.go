@@ -73,6 +73,7 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 	s.Notes = append(s.Notes, OvercommitNotes(nodes)...)
 	s.noteGoneSeeds(nodes)
 	s.noteOwnerOnlyProxies(nodes)
+	s.noteShortWaits(nodes)
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
 	}

@@ -181,6 +181,9 @@ type Figures struct {
 	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
 	SeedsGone     []string `json:"seeds_gone"`     // of its configuration, at which no member answers; likewise
 
+	// NeedsReturnWithinMS is what return-within should be, if its last save and load took longer than the others wait; else 0.
+	NeedsReturnWithinMS int64 `json:"needs_return_within_ms"`
+
 	// OwnerOnlyProxies names some proxies that are connected here and read no replicas. It is for a status only.
 	OwnerOnlyProxies []string `json:"owner_only_proxies"`
 

@@ -29,6 +29,8 @@ type Attachment struct {
 	Note []byte
 	// Stopped is when it ended, in ms.
 	Stopped int64
+	// SaveTook is for how many ms after that the file was still being written.
+	SaveTook int64
 	// Empty is why nothing was taken over; "" if something was, or without a
 	// file. Fresh says that there was nothing to take over, so that nothing is
 	// lost.

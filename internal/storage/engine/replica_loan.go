@@ -3,6 +3,7 @@ package engine
 import (
 	"math"
 	"sync/atomic"
+	"time"
 )
 
 // When a member is away, its copies here become served entries, the stand-ins. If their part of the share were
@@ -11,8 +12,8 @@ import (
 // get only the memory that the other copies had before, and the hottest keys compete for that.
 
 const (
-	// placeFor is for how many ms an absent member keeps its place.
-	placeFor = 120_000
+	// PlaceFor is how long an absent member keeps its place by default.
+	PlaceFor = 2 * time.Minute
 	// lazyFor is for how many ms Options.LazyRefills waits. Owners hear of its end with a heartbeat.
 	lazyFor = 20_000
 	// slackPart is the part of the memory, as a divisor, that the holes and arrivals of a takeover may need.
@@ -27,6 +28,8 @@ type absence struct {
 	room atomic.Int64
 	// until is when the place is given up, in ms.
 	until atomic.Int64
+	// crashUntil is until of the latest member that has not saved.
+	crashUntil atomic.Int64
 	// lazyUntil is the time before which rows get no refill even if there is room, in ms.
 	lazyUntil atomic.Int64
 	// eager lets hot copies have the whole share all the same. Only cold ones wait then.
@@ -38,12 +41,23 @@ type absence struct {
 // KeepPlace says that a member is away from now on. With eager, served entries are evicted for copies of hot keys.
 func (e *Engine) KeepPlace(eager bool) {
 	e.absence.eager.Store(eager)
-	e.absence.until.Store(e.now() + placeFor)
+	e.absence.until.Store(e.now() + PlaceFor.Milliseconds())
+	e.absence.crashUntil.Store(e.absence.until.Load())
 }
 
-// KeepPlaceOfSaved is KeepPlace for a member that has its entries in a warm file.
-func (e *Engine) KeepPlaceOfSaved() {
-	e.KeepPlace(false)
+// KeepPlaceOfSaved is KeepPlace for a member that has its entries in a warm file. It may be given more time than
+// PlaceFor, but not beside a member that has crashed: the keys of that one would lack replicas for as long.
+func (e *Engine) KeepPlaceOfSaved(within time.Duration) {
+	a := &e.absence
+	if a.standIns.Load() == 0 {
+		a.crashUntil.Store(0)
+	}
+	if e.now() < a.crashUntil.Load() {
+		within = 0
+	}
+
+	a.eager.Store(false)
+	a.until.Store(e.now() + max(within, PlaceFor).Milliseconds())
 	if e.lazyRefills {
 		e.absence.lazyUntil.Store(e.now() + lazyFor)
 	}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
@@ -50,6 +51,7 @@ func (e *Engine) FromWall(ms int64) int64 { return e.Lead().FromWall(ms) }
 // has lasted as long as the wall clock says, or no time if that was set back.
 func (e *Engine) resumeClock(im *image, lead int64) {
 	e.found.ClockBack = max(im.stop-lead-e.now(), 0)
+	e.found.SaveTook = e.file.writtenFor(im.stop-lead, e.now())
 	e.wall.inherited = lead
 	e.wall.resumed = lead + e.found.ClockBack
 	if e.wall.resumed == 0 {
@@ -59,6 +61,23 @@ func (e *Engine) resumeClock(im *image, lead int64) {
 	clock := e.now
 	ahead := e.wall.resumed
 	e.now = func() int64 { return clock() + ahead }
+}
+
+// writtenFor returns for how many ms after a time the file was last changed; 0 if that cannot have been its saving.
+// Both times are of the wall clock.
+func (af *arenaFile) writtenFor(began, now int64) int64 {
+	info, err := af.Stat()
+	if err != nil {
+		return 0
+	}
+
+	// A file that was copied has the time of that.
+	ended := info.ModTime().UnixMilli()
+	if ended < began || ended > now || ended-began > time.Hour.Milliseconds() {
+		return 0
+	}
+
+	return ended - began
 }
 
 // leadToKeep is the Lead for the next process. A wall clock that was found set back may be wrong, and

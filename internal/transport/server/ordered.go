@@ -10,14 +10,14 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-// refusedSlots implements CLIENT CAPA ordered. A client that repeats a command after MOVED or
+// refusedSlots implements CLIENT CAPA ordered. A client that repeats a command after MOVED, ASK or
 // TRYAGAIN may have later ones for the same slot on their way, which must not overtake it. So they
 // are refused as well, until the client sends CLIENT CAPA resume=<slot>.
 type refusedSlots map[uint16]struct{}
 
 // note looks at the encoded error reply to a command.
 func (r refusedSlots) note(cmd *command.Command, reply []byte) {
-	for _, prefix := range []string{"-MOVED ", "-TRYAGAIN slot "} {
+	for _, prefix := range []string{"-MOVED ", "-ASK ", "-TRYAGAIN slot "} {
 		rest, ok := bytes.CutPrefix(reply, []byte(prefix))
 		// The client repeats, and then resumes, only what was not executed.
 		if ok && replycode.Classify(cmd, string(bytes.TrimSpace(reply[1:]))).Repeatable() {
