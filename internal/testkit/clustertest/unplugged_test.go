@@ -348,3 +348,28 @@ func TestProxyAndSDKWereSentToABusyNodeBeforeItHadMerged(t *testing.T) {
 		})
 	}
 }
+
+// After a cut, TCP may back off for many seconds on the connections from before it.
+func TestMembersCalledAReturnedNodeOnTheirOldConnections(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = atOnce
+		a := s.Add("a", "a")
+		s.Add("b", "a")
+		s.Settled(everySlot()...)
+		key := keyOf(ownedBy(t, a, "a", nil))
+
+		s.Rumours.Bury(s.ID("a"), s.ID("b"))
+		s.Rumours.Bury(s.ID("b"), s.ID("a"))
+		pass(100 * time.Millisecond)
+		s.Net.Drop("a", "b")
+		if reply := s.Do("b", "SET", key, "written apart"); reply.Text() != "OK" {
+			t.Fatal(reply.Text())
+		}
+
+		back(s, "b")
+		pass(200 * time.Millisecond)
+		if got := s.Do("a", "GET", key).Text(); got != "written apart" {
+			t.Errorf("a returns %q", got)
+		}
+	})
+}

@@ -64,6 +64,11 @@ func Draw(seed uint64) Script {
 		return d.script
 	}
 
+	if seed%36 == 27 {
+		d.drawComebacks()
+		return d.script
+	}
+
 	d.setUp()
 	var chosen []move
 	for len(chosen) == 0 {

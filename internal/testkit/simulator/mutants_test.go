@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"bytes"
 	"encoding/json"
 	"flag"
 	"os"
@@ -20,6 +21,9 @@ type mutant struct {
 	right, wrong string
 	script       string // the one of CI's that has to find it
 	finding      string // the kind
+
+	// A fault that needs a certain order of messages is found by a test in place of a script.
+	pkg, test string // the package is relative to internal/cluster
 }
 
 var mutants = []mutant{
@@ -351,6 +355,94 @@ var mutants = []mutant{
 		script:  "save-just-after-waking",
 		finding: "old",
 	},
+	{
+		name:  "copies give way to an owner whose entries are ignored",
+		file:  "handoff/open.go",
+		right: " && !b.replacedByCopies(&r)",
+		wrong: "",
+		pkg:   "handoff",
+		test:  "TestCopiesGaveWayToAnOwnerWhoseEntriesWereIgnored",
+	},
+	{
+		name:  "an export that has crossed ours counts as outdated",
+		file:  "handoff/open.go",
+		right: " && !b.hasCrossed(&r)",
+		wrong: "",
+		pkg:   "handoff",
+		test:  "TestExportsThatCrossedLostTheWritesOfTheStandIn",
+	},
+	{
+		name:  "an export of which its taker never heard is given up",
+		file:  "handoff/open.go",
+		right: "!inSync && b.isUnheard(slot, &c, all)",
+		wrong: "false",
+		pkg:   "handoff",
+		test:  "TestSlotThatReturnedFromATakerWithoutEntriesWasEmptied",
+	},
+	{
+		name:  "cold keys crowd out the replicas of a class",
+		file:  "handoff/leftover.go",
+		right: "ok && !declared &&",
+		wrong: "ok && (declared || true) &&",
+		pkg:   "handoff",
+		test:  "TestLeftOverEntriesKeptSessionsWithoutAReplica",
+	},
+	{
+		name:  "a flush spares what a suspended giver has exported",
+		file:  "handoff/flush.go",
+		right: "|| mereCopies ||",
+		wrong: "|| mereCopies || !p.Live ||",
+		pkg:   "handoff",
+		test:  "TestFlushMissedASlotWhoseGiverHadStoppedServing",
+	},
+	{
+		name:  "the import after a return refuses keys from before the cut",
+		file:  "transfer/transfer.go",
+		right: "cmp.Or(t.eng.RenewWindow(slot), open.gen)",
+		wrong: "cmp.Or(open.gen)",
+		pkg:   "../testkit/clustertest",
+		test:  "TestScripts/cutinimport",
+	},
+	{
+		name:  "members call a node that has returned on their old connections",
+		file:  "../node/view.go",
+		right: "n.conns.ReconnectTo(addr)",
+		wrong: "_ = addr",
+		pkg:   "../testkit/clustertest",
+		test:  "TestMembersCalledAReturnedNodeOnTheirOldConnections",
+	},
+	{
+		name:  "a returning node exports its file to the stand-ins",
+		file:  "../node/join.go",
+		right: "n.barrier.KeepFile()",
+		wrong: "",
+		pkg:   "../testkit/clustertest",
+		test:  "TestRestartedNodeTookAllItsClientsBeforeItServedThem/by_default",
+	},
+	{
+		name:  "a command overtakes one that was sent to a stand-in",
+		file:  "../transport/server/ordered.go",
+		right: "\"-ASK \", ",
+		wrong: "",
+		pkg:   "../testkit/clustertest",
+		test:  "TestForwardedRequestsHeldUpTheOtherSlotsOfTheirConnection",
+	},
+	{
+		name:  "nothing is compared after echoes were left out",
+		file:  "replica/echo.go",
+		right: "e.skipped.Add(c.slot)",
+		wrong: "",
+		pkg:   "../testkit/clustertest",
+		test:  "TestValueThatItsGiverHasEvictedGetsAReplica",
+	},
+	{
+		name:  "the log ends before a slow saver is back",
+		file:  "reconcile/recorder.go",
+		right: "max(leftFor, r.savers[id])",
+		wrong: "leftFor",
+		pkg:   "../testkit/clustertest",
+		test:  "TestRestartOnASlowDiskMadeTheOtherNodesEvict/beyond_the_life",
+	},
 }
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
@@ -358,6 +450,11 @@ func TestMutants(t *testing.T) {
 	for _, m := range mutants {
 		t.Run(m.name, func(t *testing.T) {
 			overlay := m.plant(t)
+			if m.test != "" {
+				m.runTest(t, overlay)
+				return
+			}
+
 			script := load(t, "testdata/"+m.script+".txt")
 			if !*buildMutants {
 				return
@@ -378,6 +475,19 @@ func TestMutants(t *testing.T) {
 			t.Logf("found by %s: %s", m.script, finding)
 		})
 	}
+}
+
+// runTest demands that the test of a mutant fails with the fault. CI shows that it passes without.
+func (m mutant) runTest(t *testing.T, overlay string) {
+	if !*buildMutants {
+		return
+	}
+
+	out, _ := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=off", "-overlay", overlay, "-run", "^"+m.test, "../../cluster/"+m.pkg).CombinedOutput()
+	if !bytes.Contains(out, []byte("--- FAIL")) || bytes.Contains(out, []byte("panic:")) {
+		t.Fatalf("%s has not found it:\n%s", m.test, out)
+	}
+	t.Logf("found by %s", m.test)
 }
 
 // plant writes the faulty source aside, and returns a file for the go command's flag -overlay.

@@ -35,6 +35,8 @@ var verbs = map[string]verb{
 
 	"away": {"NODE [by=freeze|unplug|cut|save|term|kill,...] [for=DURATION] [revoke=lag|overflow] [meanwhile=save|term] [upset=import|agreement]", 1, (*world).away},
 
+	"comeback": {"NODE... [step=N] [after=DURATION] [kill=NODE] [term=NODE]", 1, (*world).comeBack},
+
 	"backup":   {"NODE", 1, (*world).backUp},
 	"rollback": {"NODE", 1, (*world).rollBack},
 	"clone":    {"NODE NODE", 2, (*world).clone},
