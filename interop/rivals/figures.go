@@ -35,6 +35,10 @@ var eventFigures = []figure{
 	keysKept, keyCount, cpuEach, peerBytes, resident,
 }
 
+var moveFigures = []figure{
+	took, counting("requests slower than 20 ms", slowRequests), p99, meanLoads, loginsLost, locksLost, stale, keysKept, peerBytes, failed,
+}
+
 var scaleFigures = []figure{took, verdicts, failed, p99, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
 
 var proxyFigures = []figure{

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -103,6 +104,20 @@ var studies = []study{
 		},
 		figures: []figure{meanLoads, keysKept},
 		page:    "faults.md",
+	},
+	{
+		name:       "restart",
+		flags:      realSize + "-workers 16 -peace 5s -events restart,join",
+		contenders: []contender{ringProfile, bestOf(equalWhenLarge)},
+		figures:    append(slices.Clone(moveFigures), inPool(0, "failed requests behind the proxy", failedRequests)),
+		page:       "faults.md",
+	},
+	{
+		name:       "restart-250",
+		flags:      webShop + "-memory 256 -millicores 250 -logins 2000 -rate 2000 -fits 80 -warm 75000 -rewarm -peace 3s -least 15s -events restart",
+		contenders: []contender{ringProfile, bestOf(equalWhenSmall)},
+		figures:    moveFigures,
+		page:       "faults.md",
 	},
 	{
 		name:       pictureStudy,
