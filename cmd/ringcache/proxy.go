@@ -141,6 +141,8 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
 		Split:             proxy.Splitting(keys.SplitTransactions),
 		CloseAfterGap:     keys.OnMessageGap == "close",
+		CountForAll:       keys.PubSubCounts == "all",
+		ClosePortFirst:    keys.ClosePortFirst,
 		WaitForHungNodes:  keys.FailFast == "off",
 		FailHungSooner:    keys.FailFast == "on",
 		ReplicaReads:      keys.ReplicaReads,
@@ -149,7 +151,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
-			Ledger: room, KeyGuard: guard, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone, IdleTimeout: o.IdleTimeout}}
+			Ledger: room, KeyGuard: guard, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BesideNode: !alone, IdleTimeout: o.IdleTimeout}}
 	if po.Server.TLS, err = proxyTLS(ctx, o); err != nil {
 		return nil, err
 	}
@@ -223,14 +225,29 @@ func upstreamOf(name string, u setting.Upstream) (proxy.Upstream, error) {
 // valueLimit is a node's max-value, which an operator may change.
 type valueLimit interface{ FollowMaxValue(set func(bytes int)) }
 
+// holdBeside gives the loops of a built-in proxy processors of their own, if the node's have theirs. Without one, a loop hands its
+// processor over for each wait, and cannot tell its load, so all would work. Whoever sets GOMAXPROCS and loops gets both as given.
+func holdBeside(c *config.Config, node *ringcache.Options) (forProxy *config.Config) {
+	if c.Proxy.Addr == "" || !node.HoldProcessors {
+		return c
+	}
+
+	if os.Getenv("GOMAXPROCS") == "" || c.Options.Loops == 0 {
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 2*node.Loops+1))
+	}
+
+	own := *c
+	own.Options.Loops = node.Loops
+	own.Options.HoldProcessors = runtime.GOMAXPROCS(0) > 2*node.Loops
+
+	return &own
+}
+
 // proxyBeside starts the proxy of proxy-addr, if there is one. stop drains it.
 func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Ledger,
 	guard server.KeyGuard, ops *adminhttp.Server, self *inplace.Process) (p *proxy.Proxy, stop func(), err error) {
 	if c.Proxy.Addr == "" {
 		return nil, func() {}, nil
-	}
-	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) > runtime.NumCPU() { // the node's loops hold all but one
-		runtime.GOMAXPROCS(2 * runtime.NumCPU())
 	}
 	host, port, _ := net.SplitHostPort(node.Addr())
 	if net.ParseIP(host).IsUnspecified() {

@@ -24,7 +24,7 @@ const (
 
 // placeKeys say where a process runs, and a recipe for containers chooses them itself.
 var placeKeys = strings.Fields(`addr advertise admin seeds upstream discovery cluster-name proxy-addr max-memory data-dir drain-timeout
-	password upstream-password cluster-secret`)
+	password upstream-password cluster-secret close-port-first`)
 
 var secretsOfARecipe = []string{"RINGCACHE_CLUSTER_SECRET=sixteen bytes or more", "RINGCACHE_PASSWORD=secret"}
 

@@ -130,9 +130,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	confinement := confineGarbage()
 	defer confinement.End()
 	var recheck <-chan time.Time
-	if c.Proxy.Addr == "" { // a proxy's loops would all have to share the added processor
-		addProcessor(&o)
-	}
+	addProcessor(&o)
 	if holdProcessors(&o) {
 		recheck = time.After(await.ToAlignedTick(cpuRecheck))
 	}
@@ -168,7 +166,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	}
 	confinement.Beside(parts.Node.GarbageRoom)
 	defer sendAlerts(parts.Node.Collector(), parts.Node, c)()
-	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Ledger(), parts.Node.BuiltInProxy(), ops, self)
+	beside, stopProxy, err := proxyBeside(ctx, out, holdBeside(c, &o), node, parts.Node, parts.Node.Ledger(), parts.Node.BuiltInProxy(), ops, self)
 	if err != nil {
 		return err
 	}
@@ -198,7 +196,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 			recheck = time.After(await.ToAlignedTick(cpuRecheck))
 			if now := limit.read(); now != cpus {
 				cpus = now
-				followCPULimit(min(now, runtime.NumCPU()), o)
+				followCPULimit(min(now, runtime.NumCPU()), o, beside != nil)
 			}
 		case <-reload:
 			hangUp(node, o)
@@ -321,8 +319,11 @@ func (l *cpuLimit) read() int {
 
 // followCPULimit adapts GOMAXPROCS to a new limit. It stays above the loops, which
 // hold their processors.
-func followCPULimit(cpus int, o ringcache.Options) {
+func followCPULimit(cpus int, o ringcache.Options, withProxy bool) {
 	procs := max(cpus, o.Loops+1)
+	if withProxy {
+		procs = max(cpus, 2*o.Loops+1)
+	}
 	runtime.GOMAXPROCS(procs)
 	o.Logger.Info("the CPU limit has changed; the number of loops follows at the next start", "cpus", cpus, "gomaxprocs", procs, "loops", o.Loops)
 }

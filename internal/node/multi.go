@@ -47,6 +47,7 @@ type clientState struct {
 	keylessIn uint64 // see noteKeyless
 	redirects redirectStreak
 	seen      *protection.Seen // nil until it reads while a rule has early
+	scripts   scriptLookups
 }
 
 func stateOf(s Session) *clientState {
@@ -199,7 +200,12 @@ func aboutScripts(cmd *command.Command) bool {
 func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) (done bool) {
 	st := openState(s)
 	if mayWait {
-		n.fetchScriptsOf(t)
+		if !n.fetchScriptsOf(s, t, w) {
+			n.Forget(s)
+			return true
+		}
+		st.scripts.fetched = true
+		defer func() { st.scripts.fetched = false }()
 		n.long.Add(1)
 		defer n.long.Add(-1)
 	} else if t.Len() > maxLoopCommands || st.wide && !t.Failed() {
@@ -311,7 +317,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 			later = append(later, postponed{i, start})
 			continue
 		default:
-			n.run(&request{session: s, cmd: cmd, args: args, slot: slot, db: t.DB(i), w: w, edits: edits}, tx)
+			n.runQueued(&request{session: s, cmd: cmd, args: args, slot: slot, db: t.DB(i), w: w, edits: edits}, tx)
 		}
 		now := n.clock.Elapsed()
 		if denied != "" {

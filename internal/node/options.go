@@ -70,6 +70,8 @@ type Front interface {
 	SetLedger(server.Ledger)
 	PoolBytes() int64
 	SetPoolBudget(bytes int64)
+	SubscriptionBytes() int64
+	SetSubscriptionLimit(bytes int64)
 	SetMaxValue(bytes int)
 	// Publish hands a message to the sessions that listen to a channel, or to a
 	// shard channel, and counts them. LeaveShards ends the subscriptions to the

@@ -99,8 +99,8 @@ func (n *Node) route(r *request) (done bool) {
 	case keys == exec.NoKeys:
 		return false
 	}
-	if aboutScripts(r.cmd) {
-		n.prepareScripts(r.cmd, r.args)
+	if aboutScripts(r.cmd) && !n.prepareScripts(r) {
+		return true
 	}
 	r.mayWiden = r.cmd.ID.Is(command.Script)
 	switch {

@@ -52,7 +52,7 @@ var warnings = [...]struct {
 }{
 	foreignWrite:    {writesNew, "%s will fail, because ring-cache lacks that command; give these keys another home"},
 	foreignRead:     {readsOnlyNew, "%s will fail, because ring-cache lacks that command; give these keys another home"},
-	spansSlots:      {writesNew, "%s with keys in several slots will fail with CROSSSLOT; give the keys one {hash tag}, or move to a single node"},
+	spansSlots:      {writesNew, "%s with keys in several slots will fail with CROSSSLOT; give the keys one {hash tag}, for scripts in their prefix (docs/develop/frameworks.md#scripts-across-keys), or move to a single node"},
 	largeValue:      {writesNew, "writes will fail whose values are too large; raise the nodes' max-value"},
 	longKey:         {writesNew, "writes will fail whose keys have more than %s bytes; shorten them"},
 	scriptCalls:     {writesNew, "scripts that call %s will fail, because ring-cache lacks that command"},

@@ -34,6 +34,7 @@ type account struct {
 	routes   [][2][2]route                // by loop, which guards them, side and protocol
 	peers    []*respclient.Peers          // by side: for commands on whole nodes, which would hold up the others
 	listers  []*respclient.Peers          // likewise for KEYS, which would hold up those
+	flushers []*respclient.Peers          // and for flushes
 	sessions map[*server.Session]struct{} // guarded by accounts.mu
 	closed   atomic.Bool
 
@@ -73,6 +74,12 @@ func (p *Proxy) newAccount(as credentials) (*account, error) {
 			return nil, err
 		}
 		a.listers = append(a.listers, listers)
+
+		flushers, err := respclient.NewPeers(o)
+		if err != nil {
+			return nil, err
+		}
+		a.flushers = append(a.flushers, flushers)
 	}
 	return a, nil
 }
@@ -195,7 +202,7 @@ func (p *Proxy) closeAccount(a *account) {
 }
 
 func (a *account) closePeers() {
-	for _, peers := range slices.Concat(a.peers, a.listers) {
+	for _, peers := range slices.Concat(a.peers, a.listers, a.flushers) {
 		peers.Close()
 	}
 }

@@ -228,6 +228,7 @@ func (s *subscriber) standInFor(ids map[string]bool) {
 	c.stoodFor = ids
 	c.standIn.send("CLIENT", "CAPA", msgfeed.Also+strings.Join(slices.Sorted(maps.Keys(ids)), ","))
 	c.standIn.noteStop()
+	c.standIn.ping(0) // a client that has waited for the member counts on this
 }
 
 // noteStop says that the feed stops carrying something with the commands that are queued.
@@ -370,6 +371,9 @@ func (s *subscriber) place(t topic) {
 		}
 
 		f.subscribe(t, true)
+		if s.counts[t] > 1 {
+			f.recount[t] = true
+		}
 		if !f.isOwn() {
 			s.noteGap(t, "a subscription has moved to "+f.addr)
 		}
@@ -396,7 +400,7 @@ func (s *subscriber) withdraw(t topic, but []*feed) {
 // stands reports whether a topic has all the subscriptions that it needs.
 func (s *subscriber) stands(t topic) bool {
 	feeds, complete := s.where(t)
-	return complete && !slices.ContainsFunc(feeds, func(f *feed) bool { return !f.topics[t] })
+	return complete && !slices.ContainsFunc(feeds, func(f *feed) bool { return !f.topics[t] || f.refused[t] != "" })
 }
 
 // dropLost forgets the shard channels that the node of a plain feed does not keep. They are placed
@@ -405,6 +409,7 @@ func (s *subscriber) dropLost(f *feed, now time.Time) {
 	for t := range f.topics {
 		if t.kind == command.SSubscribe && (f.lost[allSlots] || f.lost[ring.SlotString(t.name)]) {
 			delete(f.topics, t)
+			delete(f.refused, t)
 			s.noteGap(t, "a shard channel has left "+f.addr)
 		}
 	}

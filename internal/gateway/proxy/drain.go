@@ -25,7 +25,7 @@ func (p *Proxy) Unready() { p.draining.Store(true) }
 // read, and closes.
 //
 // New connections go to a successor as soon as one shares the port. Without one they would be refused, so
-// the proxy takes them for as long as it runs.
+// the proxy takes them for as long as it runs, unless it was told that they have somewhere else to go.
 func (p *Proxy) Drain(grace time.Duration) {
 	p.Unready()
 	succeeded := p.serveOut(grace - min(partingFor, grace/2))
@@ -54,7 +54,24 @@ func (p *Proxy) within(limit time.Duration, step func(context.Context)) {
 	step(ctx)
 }
 
-// serveOut returns at the end of the grace or of the traffic, and reports whether a successor has the port.
+// use is the counters of the server, and since when they have not changed.
+type use struct {
+	commands, connections uint64
+	at                    time.Time
+}
+
+// noteUse returns since when the proxy has had neither a command nor a new connection.
+func (p *Proxy) noteUse(commands, connections uint64) (since time.Time) {
+	last := p.lastUse.Load()
+	if last.commands != commands || last.connections != connections {
+		last = &use{commands, connections, time.Now()}
+		p.lastUse.Store(last)
+	}
+
+	return last.at
+}
+
+// serveOut returns at the end of the grace or of the traffic, and reports whether new connections go elsewhere.
 func (p *Proxy) serveOut(grace time.Duration) (succeeded bool) {
 	ctx, cancel := context.WithTimeout(p.ctx, grace)
 	defer cancel()
@@ -64,7 +81,7 @@ func (p *Proxy) serveOut(grace time.Duration) (succeeded bool) {
 	quiet := max(quietFor, grace/quietShare)
 
 	for {
-		if !succeeded && p.srv.HasSuccessor() {
+		if !succeeded && (p.o.ClosePortFirst || p.srv.HasSuccessor()) {
 			p.srv.StopAccepting()
 			succeeded = true
 			quiet = quietFor
@@ -77,7 +94,8 @@ func (p *Proxy) serveOut(grace time.Duration) (succeeded bool) {
 		}
 
 		// An application that connects for each request has no connection between two of them.
-		deserted := st.Connected == 0 && (succeeded || st.Total == 0)
+		unused := st.Total == 0 || time.Since(p.noteUse(st.Commands, st.Total)) >= quiet
+		deserted := st.Connected == 0 && (succeeded || unused)
 		if deserted || time.Since(active) >= quiet || !await.Sleep(ctx, drainPoll) {
 			return succeeded
 		}

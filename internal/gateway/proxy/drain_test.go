@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -174,6 +175,67 @@ func TestWritesFailedThatMetAStoppingNode(t *testing.T) {
 			c.read(100)
 			restart()
 			c.expect(each-100, fmt.Sprint("...; ", (round+1)*each))
+		}
+	})
+}
+
+// The application knows two addresses, and repeats nothing. Each request connects, reads, works for a while, and writes.
+func TestStoppingProxyCutRequestsThatAnotherWouldHaveServed(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		stopping := s.proxy("stopping", Options{ClosePortFirst: true})
+		addrs := []string{stopping.Addr(), s.proxy("other", Options{}).Addr()}
+
+		var workers sync.WaitGroup
+		end := time.Now().Add(8 * time.Second)
+		for i := range 10 {
+			workers.Go(func() {
+				for <-time.After(time.Duration(i) * 10 * time.Millisecond); time.Now().Before(end); {
+					if err := s.serveRequest(addrs); err != nil {
+						t.Error(err)
+						return
+					}
+				}
+			})
+		}
+
+		<-time.After(time.Second)
+		stopping.Drain(5 * time.Second)
+		workers.Wait()
+	})
+}
+
+func (s *site) serveRequest(addrs []string) (err error) {
+	var x *respclient.Exclusive
+	for _, addr := range addrs {
+		if x, err = respclient.DialExclusive(s.t.Context(), addr, respclient.Options{Proto: 2, Dialer: s.Net.Dialer("client")}); err == nil {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	defer x.Close()
+
+	if _, err = x.Ask(patience, "GET", "session"); err == nil {
+		<-time.After(100 * time.Millisecond)
+		_, err = x.Ask(patience, "SET", "session", "v")
+	}
+
+	return err
+}
+
+func TestIdleProxyWaitedForAFifthOfItsDrainTimeout(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{})
+		c := s.dial(p.Addr())
+		c.do("GET k")
+		c.Close()
+		<-time.After(10 * time.Second)
+
+		began := time.Now()
+		p.Drain(30 * time.Second)
+		if took := time.Since(began); took > time.Second/2 {
+			t.Errorf("the stop took %v", took)
 		}
 	})
 }

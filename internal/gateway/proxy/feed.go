@@ -20,6 +20,9 @@ import (
 // messageKinds maps the first word of a message to the kind of its topic.
 var messageKinds = map[string]command.ID{"message": command.Subscribe, "pmessage": command.PSubscribe, "smessage": command.SSubscribe}
 
+// confirmedKinds does the same for the replies to subscriptions.
+var confirmedKinds = map[string]command.ID{"subscribe": command.Subscribe, "psubscribe": command.PSubscribe, "ssubscribe": command.SSubscribe}
+
 var errStalled = errors.New("no answer to PING")
 
 // feedState is how far a feed has come. It only rises.
@@ -53,6 +56,11 @@ type feed struct {
 	leaving map[string]int  // shard channels, by how many of the node's sunsubscribe are mere replies
 	lost    map[uint16]bool // slots whose shard channels the node has given up or refused
 
+	refused   map[topic]string // those of topics that the node does not have, with its error
+	retriedAt time.Time
+	recount   map[topic]bool // whose number of subscribers the node has yet to be told
+
+	asked []topic // subscriptions that no PING follows yet
 	out   []byte
 	flush await.Signal
 
@@ -72,6 +80,7 @@ type ping struct {
 	sent    time.Time
 	changes bool    // subscriptions precede it
 	round   uint64  // of those; 0 for the first ones of the feed, which all clients count on
+	asked   []topic // the subscriptions among those
 	late    []topic // clients were told that these stand, without waiting for it
 }
 
@@ -90,11 +99,13 @@ func (f *feed) subscribe(t topic, on bool) {
 	verb := command.ByID(t.kind).Name
 	if on {
 		f.topics[t] = true
+		f.asked = append(f.asked, t)
 		f.send(verb, t.name)
 		return
 	}
 
 	delete(f.topics, t)
+	delete(f.refused, t)
 	f.send(strings.TrimSuffix(verb, "subscribe")+"unsubscribe", t.name)
 	if t.kind == command.SSubscribe {
 		f.leaving[t.name]++
@@ -104,8 +115,9 @@ func (f *feed) subscribe(t topic, on bool) {
 // ping has what is queued written, and returns the value that answered has when the node has executed it.
 func (f *feed) ping(round uint64) uint64 {
 	f.out = resp.AppendCommandStrings(f.out, "PING")
-	f.pings = append(f.pings, ping{sent: time.Now(), changes: f.changed, round: round})
+	f.pings = append(f.pings, ping{sent: time.Now(), changes: f.changed, round: round, asked: f.asked})
 	f.changed = false
+	f.asked = nil
 	f.flush.Notify()
 
 	return f.answered + uint64(len(f.pings))
@@ -132,7 +144,7 @@ func (f *feed) silence(now time.Time) time.Duration {
 func (s *subscriber) open(addr string, retry bool) *feed {
 	ctx, stop := context.WithCancelCause(s.u.p.ctx)
 	f := &feed{addr: addr, retry: retry, stop: stop, heardAt: time.Now(), flush: await.NewSignal(),
-		topics: map[topic]bool{}, leaving: map[string]int{}, lost: map[uint16]bool{}}
+		topics: map[topic]bool{}, leaving: map[string]int{}, lost: map[uint16]bool{}, refused: map[topic]string{}, recount: map[topic]bool{}}
 	s.feeds[addr] = f
 
 	s.u.p.wg.Go(func() { // ends with the connection
@@ -218,6 +230,7 @@ func (s *subscriber) write(ctx context.Context, f *feed, x *respclient.Exclusive
 // read passes messages on until the connection ends.
 func (s *subscriber) read(ctx context.Context, f *feed, x *respclient.Exclusive) error {
 	var parser resp.ReplyParser
+	var answered answers
 	srv := s.u.p.srv
 
 	for {
@@ -240,7 +253,7 @@ func (s *subscriber) read(ctx context.Context, f *feed, x *respclient.Exclusive)
 
 		switch notice, isNotice := msgfeed.Decode(v); {
 		case !isNotice:
-			s.noteReply(f, v)
+			s.noteReply(f, v, &answered)
 		case notice.Kind == msgfeed.Turn:
 			s.awaitTurn(ctx, f, notice.At)
 		case notice.Kind == msgfeed.Members:
@@ -258,22 +271,27 @@ func (s *subscriber) read(ctx context.Context, f *feed, x *respclient.Exclusive)
 }
 
 // noteReply looks at what is neither a message nor a notice.
-func (s *subscriber) noteReply(f *feed, v resp.Value) {
+func (s *subscriber) noteReply(f *feed, v resp.Value, a *answers) {
 	word := string(elem(v, 0).Str)
 
 	switch {
 	case word == "pong", v.Kind == resp.SimpleString && v.Text() == "PONG", bytes.Contains(v.Str, []byte("'ping'")):
-		s.update(func() { s.notePong(f) })
+		s.update(func() { s.notePong(f, a) })
+		*a = answers{}
+	case confirmedKinds[word] != command.None:
+		a.confirmed = append(a.confirmed, topic{confirmedKinds[word], elem(v, 1).Text()})
 	case word == "sunsubscribe":
 		s.update(func() { f.noteLeft(elem(v, 1).Text()) })
 	case bytes.HasPrefix(v.Str, []byte("MOVED ")):
 		digits, _, _ := bytes.Cut(v.Str[len("MOVED "):], []byte(" "))
 		slot, _ := resp.ParseInt(digits)
 		s.update(func() { f.lost[uint16(slot)] = true })
+		a.redirected = true
 	case bytes.HasPrefix(v.Str, []byte("CLUSTERDOWN")):
 		s.update(func() { f.lost[allSlots] = true })
+		a.redirected = true
 	case isError(v):
-		s.u.p.log.Warn("the upstream refused a subscription, so its clients get no messages", "addr", f.addr, "err", v.Err())
+		a.refusal = v.Text()
 	}
 }
 
@@ -292,11 +310,12 @@ func (f *feed) noteLeft(name string) {
 }
 
 // notePong is called with mu held.
-func (s *subscriber) notePong(f *feed) {
+func (s *subscriber) notePong(f *feed, a *answers) {
 	if len(f.pings) == 0 {
 		return
 	}
 
+	s.noteAnswers(f, f.pings[0].asked, a)
 	for _, t := range f.pings[0].late {
 		s.noteGap(t, f.addr+" has taken a subscription late")
 	}

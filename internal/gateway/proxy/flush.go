@@ -87,7 +87,7 @@ func (u *upstream) flushAnswering(j *job, members []string) []resp.Value {
 			member := members[i : i+1]
 			replies[i] = u.ask(probe, u.p.own, member, []byte("PING"))[0]
 			if !isUnavailable(replies[i]) {
-				replies[i] = u.ask(ctx, j.r.account, member, j.Args...)[0]
+				replies[i] = u.askPatiently(ctx, j, member)[0]
 			}
 		})
 	}

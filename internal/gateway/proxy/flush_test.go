@@ -216,3 +216,28 @@ func (c heldConn) Write(request []byte) (int, error) {
 
 	return c.Conn.Write(request)
 }
+
+// The flushes take five seconds, in which the nodes answer everything else.
+func TestFlushOfALargeCacheRanIntoTheTimeout(t *testing.T) {
+	for name, flush := range flushes {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, nil, func(t *testing.T, s *site) {
+				link := &heldFlushes{release: make(chan struct{})}
+				p := s.proxy("proxy", Options{MemcachedAddr: "127.0.0.1:11211", Upstream: Upstream{Dialer: link.dialer(s.Net.Dialer("proxy"))}})
+				s.storePages(p)
+
+				other := s.dial(p.Addr())
+				go func() {
+					defer close(link.release)
+					<-time.After(time.Second)
+					other.want("DBSIZE; KEYS page:7; GET page:7", "300; [page:7]; old")
+					<-time.After(4 * time.Second)
+				}()
+
+				if reply := flush(s, p); reply != "OK" || s.pagesLeft(p) > 0 {
+					t.Errorf("the flush has answered %q", reply)
+				}
+			})
+		})
+	}
+}

@@ -145,6 +145,7 @@ func (c *client) do(u *upstream, cmds []Command, as *account, proto int) []resp.
 	for i, cmd := range cmds {
 		r := &requests[i]
 		r.c, r.cmd, r.account, r.proto, r.inner = c, cmd.Spec, as.in(cmd.DB), proto, true
+		r.expected = c.p.large.expected(&cmd)
 		r.call.To, r.call.Deadline = r, time.Since(c.p.started)+c.p.o.Timeout
 		k := max(c.p.kindOf(cmd.Spec, cmd.Args), forwarded)
 		if cmd.Alone {

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"log/slog"
 	"net"
@@ -54,6 +55,10 @@ type Options struct {
 	Split Splitting
 	// CloseAfterGap closes the subscribers that may have missed a message.
 	CloseAfterGap bool
+	// CountForAll makes PUBSUB answer for the subscribers of all proxies.
+	CountForAll bool
+	// ClosePortFirst makes Drain refuse new connections at once, because clients have other addresses.
+	ClosePortFirst bool
 	// MaxDedicated bounds the connections that clients have to themselves, and likewise the clients
 	// that have connections for CLIENT TRACKING. Default 1,024.
 	MaxDedicated int
@@ -109,6 +114,10 @@ type Proxy struct {
 	binary           binaryClients
 	protect          protectState
 	unreported       chan server.Unsupported
+	large            largeReads
+	lastUse          atomic.Pointer[use] // as of the last tidy
+
+	ownCountsLogged, discardLogged sync.Once
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
@@ -140,16 +149,19 @@ func Start(o Options) (_ *Proxy, err error) {
 	s.WriteTimeout = cmp.Or(s.WriteTimeout, writeTimeout)
 	p := &Proxy{started: time.Now()}
 	p.protect.open()
+	p.large.seed = maphash.MakeSeed()
+	p.lastUse.Store(&use{at: p.started})
 	p.unreported = make(chan server.Unsupported, maxUnreported)
 	s.Unsupported = p.queueUnsupported
 	s.Handler, s.Relay, s.Single = handler{p}, handler{p}, true
 	if o.ClientAuth {
 		s.Login, s.Unprotected = p.login, true
 	}
+	clock := s.Now
 	if o.Server, err = s.WithDefaults(); err != nil {
 		return nil, err
 	}
-	s.Now = nil // the server reads its own clock faster
+	s.Now = clock // without one, the server reads its own faster
 	p.o, p.log, p.dedicated.taken = o, s.Logger, make(chan struct{}, o.MaxDedicated)
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.catalog.Store(new(catalog))
@@ -329,6 +341,7 @@ func (p *Proxy) tidy() {
 		}
 		p.dedicated.closeIdle(dedicatedIdle)
 		st := p.srv.Stats()
+		p.noteUse(st.Commands, st.Total)
 		idle++
 		if st.Commands > commands+idleCommands {
 			idle = 0

@@ -129,6 +129,12 @@ func (c *client) queueAndDiscard(ctx context.Context, key connKey, queued []Comm
 
 	reply, err = x.do(ctx, nil, 0)
 	x.broken = x.broken || err != nil || reply[0] == '-' // closing it discards too
+	if err == nil && reply[0] == '-' {
+		c.p.discardLogged.Do(func() {
+			c.p.log.Warn("the upstream refuses DISCARD, so each transaction across slots opens new connections; allow +discard for the user",
+				"err", decode(reply).Err())
+		})
+	}
 	return refusal, nil
 }
 

@@ -20,6 +20,9 @@ import (
 const (
 	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 	errOddMSet   = "ERR wrong number of arguments for 'mset' command"
+
+	errCrossSlotScript = errCrossSlot + "; a script runs on one node, so put a {hash tag} into the prefix of the keys that it uses; " +
+		"see docs/develop/frameworks.md#scripts-across-keys"
 )
 
 // request is a command from its arrival to its reply.
@@ -43,6 +46,11 @@ type request struct {
 	readKey uint64      // see noteHabits; 0: none
 	cells   []int       // see beginWrite
 
+	expected   int  // the size of its reply, if that is large
+	repeatable bool // see isRepeatable
+	ahead      bool // its reply may be dropped, and fetched again
+	repeated   bool // that has happened
+
 	// A short request stays here, and then a short reply, which saves two cache misses.
 	short [96]byte
 }
@@ -57,6 +65,7 @@ func (c *client) newRequest(cmd *command.Command, as *account, proto int, began 
 	r.c, r.cmd, r.account, r.proto, r.began = c, cmd, as, proto, began
 	r.heard, r.queued, r.convert, r.exempt, r.hurried = 0, 0, false, notExempt, atomic.Bool{}
 	r.readKey = 0
+	r.repeated = false
 	r.tracker, r.tracked = c.tracker, c.tracker != nil && c.s.Tracks()
 	r.call = respclient.Call{Bytes: r.call.Bytes, To: r, Deadline: began + p.o.Timeout}
 	return r
@@ -96,6 +105,9 @@ func (c *client) accept(cmd Command, k kind, proto int) {
 	}
 	// The reply takes its place in the session's order now, whichever node answers first.
 	c.s.Defer(&r.reply, cmd.size())
+	r.expected = c.p.large.expected(&cmd)
+	r.repeatable = r.expected == 0 && c.isRepeatable(r, &cmd, k)
+	r.ahead = c.s.ReadsAhead(r.repeatable)
 	u, direct := c.p.route()
 	c.loop.Lock()
 	defer c.loop.Unlock()
@@ -124,11 +136,19 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	pipe := r.account.pipeline(c.loop, u, sh, r.proto)
 	if r.tracker != nil {
 		pipe = r.tracker.choose(r, u, pipe)
+	} else {
+		pipe = c.laneFor(r, pipe)
 	}
-	// Order holds only within one pipeline. After HELLO, AUTH or a change of the upstream, the earlier
-	// commands must end first.
-	if pipe != c.pipe && c.inFlight > 0 {
+	// Order holds only within one pipeline. After HELLO, AUTH, a change of the upstream, and before or after
+	// large reads, the earlier commands must end first.
+	if (pipe != c.pipe && c.inFlight > 0) || (c.ahead.inFlight > 0 && !r.repeatable) {
 		return false
+	}
+	if r.expected > 0 && !pipe.IsForLarge() {
+		r.expected = 0
+	}
+	if r.expected > 0 {
+		c.largeInFlight++
 	}
 	if r.tracked && r.tracker.pipe == nil {
 		r.disown(cmd)
@@ -138,6 +158,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	if !cmd.Spec.Flags.Has(command.ReadOnly) {
 		c.writing++
 		r.beginWrite(cmd)
+		c.p.large.noteStored(cmd)
 		if c.patience != nil {
 			c.noteStores(cmd)
 		}
@@ -174,6 +195,8 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		call.Bytes, call.Skip = cmd.encode(call.Bytes)
 		call.Slot, call.Read = uint16(max(slot, 0)), cmd.Spec.Flags.Has(command.ReadOnly)
 		call.Tracked = r.tracked
+		call.Expected = int32(min(r.expected, resp.MaxProtoBulk))
+		r.countAhead()
 		// Redis answers TRYAGAIN for as long as the keys of a moving slot are on two nodes. A read of
 		// several keys need not wait for that: Receive splits it.
 		call.Impatient = k == splittable && call.Read && len(cmd.Args) > 2 && sh.cluster && !sh.native
@@ -188,6 +211,12 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 // Receive implements respclient.Receiver.
 func (r *request) Receive(reply []byte, err error) {
 	if err == nil && reply[0] == '+' && reply[1] == 'R' && r.waits(&r.call, reply) {
+		return
+	}
+	if err == nil {
+		r.noteSize(r.cmd.ID, &r.call, reply)
+	}
+	if r.ahead && r.putsOff(reply, err) {
 		return
 	}
 	if r.readKey != 0 && err == nil {
@@ -223,6 +252,9 @@ func (r *request) complete() {
 	if !r.cmd.Flags.Has(command.ReadOnly) {
 		c.writing--
 		r.endWrite()
+	}
+	if r.expected > 0 {
+		c.largeInFlight--
 	}
 	c.inFlight--
 	if c.inFlight == 0 && c.running {
@@ -283,9 +315,12 @@ func (r *request) answer(v resp.Value) {
 func (r *request) fail(text string) { r.answer(errorValue(text)) }
 
 func (r *request) failAcrossSlots() {
-	if r.cmd.ID == command.Exec {
+	switch {
+	case r.cmd.ID == command.Exec:
 		r.fail(errCrossSlotExec)
-	} else {
+	case isScript(r.cmd):
+		r.fail(errCrossSlotScript)
+	default:
 		r.fail(errCrossSlot)
 	}
 }

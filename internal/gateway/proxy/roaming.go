@@ -20,17 +20,51 @@ func namesNoKeys(cmd *command.Command, args [][]byte) bool {
 }
 
 // roam runs a script without keys on one node or, if it lists keys, on all.
-func (c *client) roam(ctx context.Context, u *upstream, j *job) {
+func (c *client) roam(u *upstream, j *job) {
 	first := c.runStep(u, j.Command, j.r, j.r.call.Deadline)
 	if !bytes.HasPrefix(first, []byte("-"+replycode.Wide+" ")) {
 		j.r.reply.Buf = append(j.r.reply.Buf[:0], first...)
 		return
 	}
+	j.r.answer(u.runOnEach(j))
+}
+
+// runOnEach runs a script that lists keys on all nodes.
+func (u *upstream) runOnEach(j *job) resp.Value {
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	defer cancel()
+
 	if err := u.refresh(ctx, 0); err != nil { // a node that is left out would keep old values
-		j.r.fail(unavailable(err))
+		return errorValue(unavailable(err))
+	}
+
+	return joinResults(u.askPatiently(ctx, j, u.nodes()))
+}
+
+// mayRoam reports whether a client's transaction has a script without keys.
+func (c *client) mayRoam(r *request, sh *shape, cmd *Command) bool {
+	keyless := func(queued Command) bool { return namesNoKeys(queued.Spec, queued.Args) }
+
+	return !r.inner && sh.native && sh.cluster && slices.ContainsFunc(cmd.Queued, keyless)
+}
+
+// transactRoaming runs such a transaction. Whether a script lists keys shows only when the commands around it have run, so it
+// then runs on all nodes after them. Otherwise the transaction would stay half done.
+func (c *client) transactRoaming(u *upstream, j *job) {
+	reply := c.runStep(u, j.Command, j.r, j.r.call.Deadline)
+	if !bytes.Contains(reply, []byte("\n-"+replycode.Wide+" ")) {
+		j.r.reply.Buf = append(j.r.reply.Buf[:0], reply...)
 		return
 	}
-	j.r.answer(joinResults(u.ask(ctx, j.r.account, u.nodes(), j.Args...)))
+
+	all := decode(reply)
+	for i, queued := range j.Queued[:min(len(j.Queued), len(all.Elems))] {
+		wasUndone := isError(all.Elems[i]) && resp.ReplyError(all.Elems[i].Str).Code() == replycode.Wide
+		if wasUndone && namesNoKeys(queued.Spec, queued.Args) {
+			all.Elems[i] = u.runOnEach(&job{queued, roaming, j.r})
+		}
+	}
+	j.r.answer(all)
 }
 
 // joinResults makes one reply of those that a script gave on each node: the sum of numbers, one list

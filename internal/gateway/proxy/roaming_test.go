@@ -61,3 +61,24 @@ func TestGroupFlushByScriptLeavesKeysBehind(t *testing.T) {
 	}
 	c.want("GET n", "2")
 }
+
+func TestTransactionRanWithoutItsScriptThatListsKeys(t *testing.T) {
+	const source = "for _, key in ipairs(redis.call('keys', 'page:*')) do redis.call('del', key) end return 1"
+
+	for _, mode := range []Splitting{SplitWrites, SplitAll} {
+		withSite(t, nil, func(t *testing.T, s *site) {
+			p := s.proxy("proxy", Options{Split: mode})
+			s.storePages(p)
+
+			c := s.dial(p.Addr())
+			c.send("MULTI; INCR version")
+			_, err := c.Write(resp.AppendCommandStrings(nil, "EVAL", source, "0"))
+			check(t, err)
+			c.expect(3+c.send("EVAL return(5) 0; EXEC; SET page:1 new; GET page:1"), "OK; QUEUED; QUEUED; QUEUED; [1 3 5]; OK; new")
+
+			if left := s.pagesLeft(p); left > 0 {
+				t.Errorf("%s: %d pages are left", mode, left)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -211,4 +212,52 @@ func TestProxySpreadsOnlyAFewScriptsOfEval(t *testing.T) {
 	if limit := maxLoadedScripts / evalShare; spread != limit || len(k.sent.order) > limit {
 		t.Errorf("%d are spread, and %d remembered", spread, len(k.sent.order))
 	}
+}
+
+func TestAskingForAScriptHeldUpTheOtherClients(t *testing.T) {
+	for _, call := range []string{"EVALSHA %040d 1 {a}; GET {a}", "MULTI; EVALSHA %040d 1 {a}; EXEC", "EVALSHA %040d 0"} {
+		withSite(t, nil, func(t *testing.T, s *site) {
+			p := s.proxy("proxy", Options{})
+			asked := ownerOf(p, "{a}")
+			if strings.HasSuffix(call, " 0") {
+				asked, _ = publishingNode(p)
+			}
+			for _, name := range []string{"a", "b", "c"} {
+				if name != asked {
+					s.Net.Distance(asked, name, 100*time.Millisecond)
+				}
+			}
+
+			c := s.dial(p.Addr())
+			other := s.dial(p.Addr())
+			other.do("GET " + keyAt(p, asked))
+			n := c.send(fmt.Sprintf(call, 1))
+
+			<-time.After(10 * time.Millisecond)
+			began := time.Now()
+			other.want("GET "+keyAt(p, asked), "nil")
+			if took := time.Since(began); took > 2*time.Millisecond {
+				t.Errorf("%s: another client has waited for %v", call, took)
+			}
+			c.expect(n, "...-NOSCRIPT...")
+		})
+	}
+}
+
+// The first call's lookup began before the script was sent, and must not answer for the second.
+func TestOlderLookupHidesNoScript(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{})
+		s.Net.Distance("b", "c", 100*time.Millisecond)
+		call := "EVALSHA " + shaOf(counting) + " 1 " + keyAt(p, "b")
+
+		early := s.dial(p.Addr())
+		early.send(call)
+		<-time.After(50 * time.Millisecond)
+
+		s.dial(p.Addr()).want("EVAL "+counting+" 1 "+keyAt(p, "c")+"; "+call+"; SET "+keyAt(p, "b")+" 7; "+call, "1; ...; OK; 8")
+		if replies := s.dial(p.Addr()).do("GET " + keyAt(p, "b")); replies != "8" {
+			t.Errorf("a call ran out of order: %s", replies)
+		}
+	})
 }

@@ -119,6 +119,9 @@ func (r *request) split(args [][]byte) {
 		p.call.Bytes, p.call.To, p.call.Deadline, p.call.Slot, p.call.Read = w.Buf[start:], p, r.call.Deadline, ring.Slot(own[0]), read
 		p.call.Tracked, p.call.Preface = r.tracked, r.call.Preface
 		p.call.MayLag = r.call.MayLag
+		if r.expected > 0 {
+			p.call.Expected = int32(r.c.p.large.ofKey(command.Get, r.account.db, own[0]))
+		}
 		pipe.Submit(&p.call)
 	}
 	s.requests = w.Buf
@@ -130,6 +133,9 @@ func (p *part) Receive(reply []byte, err error) {
 	s := p.of
 	if err == nil && reply[0] == '+' && s.r.waits(&p.call, reply) {
 		return
+	}
+	if err == nil && s.r.cmd.ID == command.MGet {
+		s.r.noteSize(command.Get, &p.call, reply)
 	}
 	if s.r.c.p.near != nil {
 		s.r.tellNear(&p.call, len(reply))

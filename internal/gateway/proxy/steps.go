@@ -33,6 +33,8 @@ func (c *client) takesSteps(r *request, u *upstream, sh *shape, cmd *Command) bo
 		return r.renamesAcrossSlots(sh, cmd)
 	case !cmd.prepared && (c.awaitsScript(u, cmd) || cmd.hasStages() || c.needsRehearsal(sh, cmd)):
 		return true
+	case c.mayRoam(r, sh, cmd):
+		return true
 	}
 
 	c.noteSources(u, cmd)

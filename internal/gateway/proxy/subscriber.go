@@ -14,8 +14,12 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// resubscribeEvery is the pause between attempts while a subscription is missing.
-const resubscribeEvery = 50 * time.Millisecond
+const (
+	// resubscribeEvery is the pause between attempts while a subscription is missing.
+	resubscribeEvery = 50 * time.Millisecond
+	// untilGivenUp outlasts the silence after which a feed is ended, and the rounds that replace it.
+	untilGivenUp = minStall + checkEvery/2
+)
 
 // topic is a channel, pattern or shard channel.
 type topic struct {
@@ -39,6 +43,7 @@ type subscriber struct {
 	inbox struct {
 		sync.Mutex
 		changes map[topic]bool
+		counts  map[topic]int
 		done    chan struct{} // closed once they stand; nil while nobody waits
 	}
 
@@ -53,6 +58,9 @@ type subscriber struct {
 	table      *respclient.Table // when all topics were last placed, as is placedAt
 	placedAt   time.Time
 	incomplete bool // one of them is missing somewhere
+
+	counts        map[topic]int // of subscribers, if above one; see counts.go
+	refusalLogged time.Time
 }
 
 // confirmation waits until the nodes have executed what a round has sent them.
@@ -67,7 +75,9 @@ type confirmation struct {
 func newSubscriber(u *upstream) *subscriber {
 	s := &subscriber{u: u, wake: await.NewSignal(), wanted: map[topic]bool{}, feeds: map[string]*feed{}, coverage: newCoverage()}
 	s.gap.since = map[topic]uint64{}
+	s.counts = map[topic]int{}
 	s.inbox.changes = map[topic]bool{}
+	s.inbox.counts = map[topic]int{}
 	s.carriers.Store(new([]string))
 	return s
 }
@@ -86,19 +96,44 @@ func (h handler) Interest(kind command.ID, name string, wanted bool) {
 
 // Subscribed waits until the upstream has the subscriptions so far. A client that has its confirmation
 // expects every message that is published afterwards.
-func (h handler) Subscribed() {
+func (h handler) Subscribed(kind command.ID, names []string) (refusal string) {
 	for _, u := range h.sides {
-		inbox := &u.subs.inbox
-		inbox.Lock()
-		if inbox.done == nil {
-			inbox.done = make(chan struct{})
-		}
-		done := inbox.done
-		inbox.Unlock()
-
-		u.subs.wake.Notify()
-		await.Within(h.ctx, h.o.Timeout, done)
+		u.subs.awaitRound(u.subs.patience())
 	}
+
+	// During a move, the other side has no publishers of ours.
+	first, _ := h.route()
+
+	return first.subs.refusalOf(kind, names)
+}
+
+// Unsubscribed waits until the upstream no longer counts what has ended.
+func (h handler) Unsubscribed() {
+	for _, u := range h.sides {
+		u.subs.awaitRound(h.o.Timeout)
+	}
+}
+
+// awaitRound waits for the confirmation of what is in the inbox.
+func (s *subscriber) awaitRound(limit time.Duration) {
+	s.inbox.Lock()
+	if s.inbox.done == nil {
+		s.inbox.done = make(chan struct{})
+	}
+	done := s.inbox.done
+	s.inbox.Unlock()
+
+	s.wake.Notify()
+	await.Within(s.u.p.ctx, limit, done)
+}
+
+// patience is how long a new subscription may wait for a node.
+func (s *subscriber) patience() time.Duration {
+	if s.u.p.o.CloseAfterGap {
+		return max(s.u.p.o.Timeout, untilGivenUp)
+	}
+
+	return s.u.p.o.Timeout
 }
 
 // MaySubscribe tries a subscription as the client's own user, if it has one upstream: the shared
@@ -136,13 +171,15 @@ func (s *subscriber) run() {
 	for ctx, pause := s.u.p.ctx, checkEvery; await.Within(ctx, pause, s.wake) && ctx.Err() == nil; {
 		s.inbox.Lock()
 		changes := s.inbox.changes
+		counts := s.inbox.counts
 		done := s.inbox.done
 		s.inbox.changes = map[topic]bool{}
+		s.inbox.counts = map[topic]int{}
 		s.inbox.done = nil
 		s.inbox.Unlock()
 
 		pause = checkEvery
-		if busy := s.round(changes, done); busy {
+		if busy := s.round(changes, counts, done); busy {
 			pause = resubscribeEvery
 		}
 	}
@@ -152,7 +189,7 @@ func (s *subscriber) run() {
 //
 // It works from what is wanted and not from a log of commands, so a broken connection, a moved slot
 // and a new topic need no separate cases. It never waits, so a silent node holds up no other.
-func (s *subscriber) round(changes map[topic]bool, done chan struct{}) (busy bool) {
+func (s *subscriber) round(changes map[topic]bool, counts map[topic]int, done chan struct{}) (busy bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -162,6 +199,7 @@ func (s *subscriber) round(changes map[topic]bool, done chan struct{}) (busy boo
 	next := s.takeChanges(changes)
 	next.began = now
 	next.done = done
+	s.takeCounts(counts)
 
 	joined, ended := s.reviewFeeds(now)
 	s.coverMembers(now, joined)
@@ -197,6 +235,7 @@ func (s *subscriber) takeChanges(changes map[topic]bool) confirmation {
 	for t, wanted := range changes {
 		if !wanted {
 			delete(s.wanted, t)
+			delete(s.counts, t)
 			delete(s.gap.since, t)
 			continue
 		}
@@ -204,6 +243,7 @@ func (s *subscriber) takeChanges(changes map[topic]bool) confirmation {
 		s.wanted[t] = false // whoever had it before has gone
 		delete(s.gap.since, t)
 		next.topics = append(next.topics, t)
+		s.askAgain(t)
 		for _, addr := range s.homes(t) {
 			next.vital[addr] = true
 		}
@@ -263,6 +303,9 @@ func (s *subscriber) refreshSoon() {
 
 // tend writes what the round has queued for a feed, and finds out whether its node still answers.
 func (s *subscriber) tend(f *feed, now time.Time, isNew bool) {
+	f.retryRefused(now)
+	s.tellCounts(f)
+
 	switch {
 	case f.state < held:
 	case f.changed && isNew:
@@ -323,7 +366,14 @@ func (f *feed) owes(round uint64) bool {
 
 // waitsFor gives a node a quarter of the timeout, unless the messages depend on it: any node is asked, and
 // one that is silent should not stall every SUBSCRIBE.
+//
+// A subscription that a node takes late is a gap. Where that closes the client, which would only subscribe late again, it waits
+// until the node has it or is given up.
 func (s *subscriber) waitsFor(f *feed, c confirmation, now time.Time) bool {
+	if s.u.p.o.CloseAfterGap && len(c.topics) > 0 {
+		return now.Sub(c.began) < s.patience()-resubscribeEvery // the round must come before the client's wait is over
+	}
+
 	timeout := s.u.p.o.Timeout
 	vital := c.vital[f.addr] || len(s.coverage.own) == 0
 

@@ -107,3 +107,18 @@ func TestScriptsOfASplitTransactionReachEachOthersSlots(t *testing.T) {
 			"[1 2 2 -ERR Write commands are not allowed... 1 "+shaOf("return(3)")+" 3]")
 	})
 }
+
+func TestRefusedDiscardOpenedConnectionsWithoutAWord(t *testing.T) {
+	users := func(o *node.Options) { o.Users = []string{"proxy on >pw ~* &* +@all -discard"} }
+
+	withSite(t, users, func(t *testing.T, s *site) {
+		var log sharedLog
+		c := s.dial(s.proxy("proxy", log.into(Options{Split: SplitAll, Upstream: limitedUser})).Addr())
+		c.exec("INCR a; INCR b", "[1 1]")
+		c.exec("INCR a; INCR b", "[2 2]")
+
+		if lines := log.count("allow +discard"); lines != 1 {
+			t.Errorf("%d lines in the log: %s", lines, &log.text)
+		}
+	})
+}

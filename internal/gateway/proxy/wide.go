@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -60,8 +59,8 @@ func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies 
 	}
 	for {
 		nodes = u.nodes()
-		if j.Spec.ID == command.Keys {
-			replies = u.listKeys(ctx, j, nodes)
+		if j.Spec.ID == command.Keys || isFlush(j.Spec.ID) {
+			replies = u.askPatiently(ctx, j, nodes)
 		} else {
 			replies = u.ask(ctx, j.r.account, nodes, j.Args...)
 		}
@@ -70,48 +69,6 @@ func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies 
 			return nodes, replies
 		}
 	}
-}
-
-// longestListing bounds KEYS, as a multiple of the timeout.
-const longestListing = 60
-
-// listKeys sends KEYS, whose time grows with the keys. Spring needs it to clear a cache, so it may go on after
-// ctx has ended, for as long as all nodes answer PING.
-func (u *upstream) listKeys(ctx context.Context, j *job, nodes []string) []resp.Value {
-	timeout := u.p.o.Timeout
-	listing, stop := context.WithTimeout(u.p.ctx, longestListing*timeout)
-
-	var watch sync.WaitGroup
-	var silence resp.Value
-	watch.Go(func() { // ends with listing
-		defer stop()
-
-		for deadline, _ := ctx.Deadline(); await.Sleep(listing, timeout/2); deadline = time.Now().Add(timeout + timeout/2) {
-			ping, cancel := context.WithDeadline(listing, deadline)
-			pongs := u.ask(ping, j.r.account, nodes, []byte("PING"))
-			cancel()
-
-			if i := slices.IndexFunc(pongs, isUnavailable); i >= 0 && listing.Err() == nil {
-				silence = pongs[i]
-				return
-			}
-		}
-	})
-
-	listers := j.r.account.listers[u.side]
-	replies := u.askOn(listing, listers, nodes, j.Args)
-	stop()
-	watch.Wait()
-
-	for i, reply := range replies {
-		if isUnavailable(reply) { // nothing else gives a silent one up in time
-			listers.Forget(nodes[i])
-		}
-	}
-	if isError(silence) && slices.ContainsFunc(replies, isError) { // it names the node that is to blame
-		return []resp.Value{silence}
-	}
-	return replies
 }
 
 func isError(v resp.Value) bool { return v.Kind == resp.Error }

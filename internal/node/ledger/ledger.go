@@ -20,23 +20,25 @@ type Purpose int
 
 // The purposes.
 const (
-	Buffers     Purpose = iota // requests and replies of sessions
-	Pools                      // empty buffers that event loops keep
-	Connections                // sessions, without their buffers
-	Tracking                   // the keys of CLIENT TRACKING
-	Scripts                    // those that run beyond the default bounds
-	Changes                    // the list of changed keys, and its copies
-	Moves                      // slots whose entries are on their way
-	Replication                // batches for the holders of replicas
-	Training                   // of a dictionary
-	Tables                     // that say what each block of the entries belongs to
-	Garbage                    // room for it, so that a full node collects seldom
-	Rest                       // what nobody has booked
-	Purposes                   // their number
+	Buffers       Purpose = iota // requests and replies of sessions
+	Pools                        // empty buffers that event loops keep
+	Connections                  // sessions, without their buffers
+	Tracking                     // the keys of CLIENT TRACKING
+	Scripts                      // those that run beyond the default bounds
+	Changes                      // the list of changed keys, and its copies
+	Moves                        // slots whose entries are on their way
+	Replication                  // batches for the holders of replicas
+	Training                     // of a dictionary
+	Tables                       // that say what each block of the entries belongs to
+	Subscriptions                // to channels and patterns
+	Garbage                      // room for it, so that a full node collects seldom
+	Rest                         // what nobody has booked
+	Purposes                     // their number
 )
 
 func (p Purpose) String() string {
-	return [Purposes]string{"buffers", "pools", "connections", "tracking", "scripts", "changes", "moves", "replication", "training", "tables", "garbage", "rest"}[p]
+	return [Purposes]string{"buffers", "pools", "connections", "tracking", "scripts", "changes", "moves", "replication", "training", "tables",
+		"subscriptions", "garbage", "rest"}[p]
 }
 
 const (

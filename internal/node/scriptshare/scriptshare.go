@@ -1,5 +1,5 @@
 // Package scriptshare owns that a script which one member was sent runs on all. A node that lacks a
-// script asks the others before it executes the command, so no command is repeated, reordered or
+// script asks the others before it executes the command, so no command runs twice, is reordered or
 // replaced by another. Each node also leaves its scripts with two others, so that they outlast it.
 //
 // The package never runs a script, and never removes one that a node keeps. A Service may be used from
@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// answerWait is well below the timeout of a proxy, whose other commands wait behind the script.
+	// answerWait is well below the timeout of a proxy.
 	answerWait = peer.AskWait / 2
 	// A message has at most so many scripts, and ends with the one that exceeds so many bytes.
 	messageScripts = 1024
@@ -69,6 +69,7 @@ type Service struct {
 	spares spares
 	wake   await.Signal
 	known  atomic.Int64 // the latest era that the others have been told of, or have told
+	slow   atomic.Bool  // the latest Lookup was not quick
 
 	mu     sync.Mutex
 	silent map[topology.NodeID]bool // no command waits for these again until they have answered

@@ -20,6 +20,8 @@ type Proxy struct {
 	InFlight, Links   int
 	SplitTransactions string
 	OnMessageGap      string
+	PubSubCounts      string
+	ClosePortFirst    bool
 	IdleTimeout       time.Duration // of proxy-addr
 	FailFast          string
 	ReplicaReads      bool
@@ -58,6 +60,10 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "run a transaction across slots without WATCH as one for each slot: with on if it holds only unconditional writes, deletes and expiries, with all always; off answers CROSSSLOT, also to RENAME"},
 		{Name: "on-message-gap", Default: "log", Example: "close", Kind: oneOf(&p.OnMessageGap, "log", "close"),
 			Usage: "what the proxy does when subscribers may have missed messages, as in a node's crash: log it, or also close them, so that they know"},
+		{Name: "pubsub-counts", Default: "own", Example: "all", Kind: oneOf(&p.PubSubCounts, "own", "all"),
+			Usage: "whose subscribers PUBSUB counts and lists: those of this proxy, or of all proxies of the cluster, as Socket.IO needs; give all proxies the same"},
+		{Name: "close-port-first", Default: "off", Example: "on", Kind: toggle(&p.ClosePortFirst),
+			Usage: "let a stopping proxy refuse new connections as soon as /readyz has had its notice, instead of accepting until the end; for clients that then try another address"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
 			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
 		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),

@@ -8,8 +8,10 @@
 package msgfeed
 
 import (
+	"bytes"
 	"strconv"
 
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -22,7 +24,36 @@ const (
 	Replay = "feed=replay"
 	// Also is followed by IDs of members, with commas between. The feed gets what they relay to its node too.
 	Also = "feed-also="
+	// Sums is for any other connection, and stands alone. PUBSUB there counts the clients of all feeds from then on. The reply is
+	// SumsReply; an earlier release says OK.
+	Sums      = "feed-sums"
+	SumsReply = "SUMS"
+
+	countWord = "feed-count="
 )
+
+// Count returns the word by which a feed says for how many clients it has a subscription. Until then that is one.
+// kind is SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE.
+func Count(kind command.ID, name string, clients int) string {
+	return countWord + command.ByID(kind).Name + "," + strconv.Itoa(clients) + "," + name
+}
+
+// ParseCount is the reverse of Count. The name is a part of the word.
+func ParseCount(word []byte) (kind command.ID, name []byte, clients int32, ok bool) {
+	rest, isCount := bytes.CutPrefix(word, []byte(countWord))
+	parts := bytes.SplitN(rest, []byte(","), 3)
+	if !isCount || len(parts) < 3 {
+		return 0, nil, 0, false
+	}
+
+	cmd := command.Lookup(parts[0])
+	n, err := strconv.ParseInt(string(parts[1]), 10, 32)
+	if cmd == nil || err != nil || n < 1 {
+		return 0, nil, 0, false
+	}
+
+	return cmd.ID, parts[2], int32(n), cmd.ID == command.Subscribe || cmd.ID == command.PSubscribe || cmd.ID == command.SSubscribe
+}
 
 // Kind says what a Notice is about.
 type Kind string

@@ -63,7 +63,7 @@ var table = []row{
 		advice: "Give the keys one hash tag: `MGET {user1}:name {user1}:mail`. If one node is enough, " +
 			"start it with [`--single`](../start/replace-redis.md#single-mode)."},
 	{code: "TRYAGAIN", err: errs.ErrUnavailable, verdict: TryAgain,
-		words:  regexp.MustCompile(`^(slot \d+ (is changing its owner|has moved and|had an earlier command)|Multiple keys request|this connection is older)`),
+		words:  regexp.MustCompile(`^(slot \d+ (is changing its owner|has moved and|had an earlier command|` + AwaitsScript + `)|Multiple keys request|this connection is older)`),
 		advice: "The key is [moving to another node](failures.md#locks-and-counters-while-slots-move). Repeat the command."},
 	{code: "LOADING", err: errs.ErrUnavailable, verdict: Loading,
 		words:  regexp.MustCompile(`^(\w+ is loading the dataset|the node is starting)`),

@@ -42,6 +42,7 @@ func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 	for i, q := range reqs {
 		b.ops[i] = first
 		b.ops[i].request, b.ops[i].slot, b.ops[i].read = q.Bytes, q.Slot, q.Read
+		r.expect(&b.ops[i])
 		all[i] = i
 		r.tellLocal(q.Slot)
 	}
@@ -159,13 +160,28 @@ func (b *batch) runPart(p *part) {
 // window says how many of the requests go out together.
 func (b *batch) window(idx []int) int {
 	size := 0
+	expected := 0
 	for n, i := range idx {
 		size += len(b.reqs[i].Bytes)
-		if n == batchRequests || n > 0 && size > batchBytes {
+		if n == batchRequests || (n > 0 && size > batchBytes) || expected >= maxOwed {
 			return n
 		}
+		expected += b.ops[i].expected
 	}
 	return len(idx)
+}
+
+// largeBytes is what the large reads of a window will bring. It is 0 if there is a write among them, which stays where it is
+// and keeps the reads around it in order.
+func (b *batch) largeBytes(idx []int) (bytes int) {
+	for _, i := range idx {
+		if !b.ops[i].read {
+			return 0
+		}
+		bytes += b.ops[i].expected
+	}
+
+	return bytes
 }
 
 // holdAll waits once for what the requests have to wait for, and returns those
@@ -211,21 +227,30 @@ func (b *batch) by(p *part, idx []int, until time.Time) (by time.Time, all bool)
 // pipeline sends requests to one endpoint in one go and collects the replies.
 func (b *batch) pipeline(p *part, idx []int) {
 	e := p.e
+	until := b.ops[idx[0]].until
+	large := b.largeBytes(idx)
+	via := e.laneFor(large)
+	if !via.owe(b.ctx, large, until) {
+		for _, i := range idx {
+			b.out[i] = Result{Addr: e.addr, Err: endError(b.ctx, e.addr, false)}
+		}
+		return
+	}
 	cls := make([]*call, len(idx))
 	reqs := make([][]byte, len(idx))
 	size := 0
 	for n, i := range idx {
 		cls[n] = b.r.pool.calls.get()
+		b.r.weigh(cls[n], &b.ops[i], via)
 		reqs[n] = b.reqs[i].Bytes
 		size += len(reqs[n])
 		b.ops[i].at = nil
 	}
-	until := b.ops[idx[0]].until
 	by, movable := b.by(p, idx, until)
-	err := b.sendAll(p, cls, reqs, size, until, by)
-	if err != nil && movable && kindOf(err) == kindTimeout && b.ctx.Err() == nil && !e.isSilent(time.Now()) {
+	err := b.sendAll(p, via, cls, reqs, size, until, by)
+	if err != nil && movable && kindOf(err) == kindTimeout && b.ctx.Err() == nil && !via.isSilent(time.Now()) {
 		by, movable = until, false
-		err = b.sendAll(p, cls, reqs, size, until, by)
+		err = b.sendAll(p, via, cls, reqs, size, until, by)
 	}
 	if err != nil {
 		for n, i := range idx {
@@ -241,7 +266,7 @@ func (b *batch) pipeline(p *part, idx []int) {
 	for n, i := range idx {
 		cl := cls[n]
 		done := !late && b.lag.wait(b.ctx, cl, by)
-		if !done && !late && movable && b.ctx.Err() == nil && !e.isSilent(time.Now()) {
+		if !done && !late && movable && b.ctx.Err() == nil && !via.isSilent(time.Now()) {
 			by, movable = until, false
 			done = b.lag.wait(b.ctx, cl, by)
 		}
@@ -272,8 +297,7 @@ func (b *batch) move(i int, e *endpoint, sent bool) Result {
 
 // sendAll gives requests to a working connection, for which it waits until by; one
 // that broke between the look and the send is replaced once.
-func (b *batch) sendAll(p *part, cls []*call, reqs [][]byte, size int, until, by time.Time) error {
-	e := p.e
+func (b *batch) sendAll(p *part, e *endpoint, cls []*call, reqs [][]byte, size int, until, by time.Time) error {
 	for again := true; ; again = false {
 		if _, ahead := b.lag.extend(until); !ahead || b.ctx.Err() != nil {
 			return endError(b.ctx, e.addr, false)

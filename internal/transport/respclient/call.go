@@ -40,6 +40,8 @@ type call struct {
 	space   *resp.Space // for v; nil: that is allocated
 	v       resp.Value
 	err     error
+
+	weighing weighing
 }
 
 // callPool recycles calls. Each pool belongs to one Conn, Peers or Router:
@@ -63,12 +65,17 @@ func (p *callPool) get() *call {
 func (c *call) release() {
 	c.solo, c.skip, c.v, c.err = false, 0, resp.Value{}, nil
 	c.space = nil
+	c.weighing.end()
 	c.calls.pool.Put(c)
 }
 
 // finish delivers the outcome; v may be borrowed. The connection calls it
 // exactly once and does not touch the call afterwards.
 func (c *call) finish(v resp.Value, err error) {
+	if err == nil {
+		c.weighing.note(&v)
+	}
+	c.weighing.end()
 	if c.state.Load() == abandoned {
 		c.release()
 		return

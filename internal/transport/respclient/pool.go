@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
@@ -141,6 +142,11 @@ type endpoint struct {
 	notBefore time.Time // no dial until then
 	lastErr   error     // why the last dial failed
 	retired   bool
+
+	large  *endpoint // the lane of large reads; see laneFor
+	isLane bool
+	owed   int // bytes, on a lane
+	paid   await.Broadcast
 }
 
 // flight is one dial. conn and err are set before done is closed.
@@ -248,9 +254,13 @@ func (e *endpoint) retire() {
 	e.mu.Lock()
 	e.retired = true
 	c := e.conn.Load()
+	lane := e.large
 	e.mu.Unlock()
 	if c != nil {
 		c.retire()
+	}
+	if lane != nil {
+		lane.retire()
 	}
 }
 

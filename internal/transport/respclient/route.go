@@ -20,6 +20,8 @@ type op struct {
 	request   []byte // encoded
 	slot      int
 	read      bool
+	hash      uint64    // of a read's request
+	expected  int       // the size of its reply, if that is large
 	now       time.Time // when the present attempt began
 	until     time.Time // the total deadline
 	lag       *lagMeter // extends it; nil unless the call is tolerant
@@ -50,6 +52,7 @@ func (r *Router) newOp(ctx context.Context, q Request) op {
 	if q.Tolerant {
 		o.lag = &r.lag
 	}
+	r.expect(&o)
 	return o
 }
 
@@ -103,15 +106,20 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 			return res
 		}
 	}
+	via := e.laneFor(o.expected)
+	if !via.owe(ctx, o.expected, o.until) {
+		return Result{Addr: e.addr, Err: endError(ctx, e.addr, false)}
+	}
 	cl := r.pool.calls.get()
 	cl.solo = half.Sub(o.now) >= soloWait
-	c, err := r.sendTo(ctx, e, cl, o, req, by)
+	r.weigh(cl, o, via)
+	c, err := r.sendTo(ctx, via, cl, o, req, by)
 	if err != nil && replica != nil && kindOf(err) == kindTimeout && ctx.Err() == nil {
-		if e.isSilent(time.Now()) {
+		if via.isSilent(time.Now()) {
 			cl.release()
 			return r.leave(o, e, replica, false)
 		}
-		c, err = r.sendTo(ctx, e, cl, o, req, o.until)
+		c, err = r.sendTo(ctx, via, cl, o, req, o.until)
 	}
 	if err != nil {
 		cl.release()
@@ -121,7 +129,7 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 	done := false
 	if fromTable && o.read && !o.retried && !r.o.NoRetry {
 		done = o.lag.wait(ctx, cl, half)
-		if !done && ctx.Err() == nil && (r.shouldReroute(o, e, c) || replica != nil && e.isSilent(time.Now())) {
+		if !done && ctx.Err() == nil && (r.shouldReroute(o, e, via, c) || replica != nil && via.isSilent(time.Now())) {
 			if cl.abandon() {
 				if !o.retried {
 					return r.leave(o, e, replica, true)
@@ -178,10 +186,10 @@ func (r *Router) sendTo(ctx context.Context, e *endpoint, cl *call, o *op, req [
 }
 
 // shouldReroute tells whether a read should leave c, and spends its retry if so.
-func (r *Router) shouldReroute(o *op, e *endpoint, c *Conn) bool {
+func (r *Router) shouldReroute(o *op, e, via *endpoint, c *Conn) bool {
 	r.refreshSoon("", true)
 	moved := r.Table().owner(uint16(max(o.slot, 0))) != e && o.slot >= 0
-	if !moved && e.conn.Load() == c {
+	if !moved && via.conn.Load() == c {
 		return false
 	}
 	return r.takeRetry(o)

@@ -82,6 +82,7 @@ type Router struct {
 	retries budget
 	lag     lagMeter
 	stats   routerCounters
+	large   LargeReplies
 
 	ctx  context.Context // ends with the router
 	stop context.CancelFunc

@@ -98,6 +98,9 @@ func (s *Session) clientSetInfo(args [][]byte) {
 
 // clientCapa is Valkey's CLIENT CAPA. Unknown capabilities are ignored.
 func (s *Session) clientCapa(words [][]byte) {
+	if s.declareSums(words) {
+		return
+	}
 	for _, word := range words {
 		s.declareOrder(word)
 		s.declareReading(word)

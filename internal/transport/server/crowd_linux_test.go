@@ -87,7 +87,7 @@ func TestSharedMessageIsBookedOnceUntilTheLastSessionEnds(t *testing.T) {
 	s, node := start(t, Options{})
 	all := subscribers{}
 	for _, c := range dialCrowd(t, s, shareFrom) {
-		all[c.session(s)] = struct{}{}
+		all[c.session(s)] = true
 		c.send("DEL block\r\n")
 		<-node.entered
 	}

@@ -80,7 +80,7 @@ func (s *Session) declareFeed(word []byte) {
 
 	if string(word) == msgfeed.Open && h.feeds.members != nil && s.w.Proto == 3 && s.subs == nil {
 		s.subs = &subscriptions{feed: new(feed)}
-		h.feeds.sessions[s] = struct{}{}
+		h.feeds.sessions[s] = true
 		s.Push(h.feeds.members)
 	}
 	if s.subs == nil || s.subs.feed == nil {
@@ -96,6 +96,8 @@ func (s *Session) declareFeed(word []byte) {
 	case string(word) == msgfeed.Replay && !f.live:
 		f.live = true
 		h.replay(s)
+	default:
+		s.subs.declareCount(word)
 	}
 }
 

@@ -17,7 +17,7 @@ const (
 	// maxSubscriptions bounds those of one session, of all kinds together.
 	maxSubscriptions = 16 << 10
 	// maxNames bounds, in bytes, the names of all subscriptions of all sessions,
-	// with nameCost for each.
+	// with nameCost for each, unless SetSubscriptionLimit allows more.
 	maxNames = 32 << 20
 	nameCost = 128
 )
@@ -32,8 +32,8 @@ const (
 	topics
 )
 
-// subscribers are the sessions that listen to one name.
-type subscribers map[*Session]struct{}
+// subscribers are the sessions that listen to one name. One has false while it waits for its upstream.
+type subscribers map[*Session]bool
 
 // hub holds all subscriptions. Publishing takes mu for reading, subscribing for writing; nothing
 // blocks under it.
@@ -46,12 +46,24 @@ type hub struct {
 	feeds feeds
 
 	listening atomic.Int64 // sessions with a subscription
+	limit     atomic.Int64 // of bytes
+}
+
+// SetSubscriptionLimit lets the subscriptions of all sessions take so many bytes, and maxNames in any case. Those above a lower limit stay.
+func (s *Server) SetSubscriptionLimit(bytes int64) { s.hub.limit.Store(max(bytes, maxNames)) }
+
+// SubscriptionBytes returns what counts against that limit.
+func (s *Server) SubscriptionBytes() int64 {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+
+	return s.hub.bytes
 }
 
 // subscriptions are those of one session. The maps are guarded by the hub's mu;
 // the session makes them with its first subscription.
 type subscriptions struct {
-	of    [topics]map[string]struct{}
+	of    [topics]map[string]int32 // for how many clients: 1, unless a feed has said otherwise
 	total atomic.Int64
 
 	stranded *time.Timer // see closeIfStranded; guarded by the hub's mu
@@ -79,14 +91,14 @@ func (h *hub) room(s *Session, names [][]byte) (refusal string) {
 	if !isFeed && (s.subs != nil && s.subs.total.Load()+int64(len(names)) > maxSubscriptions || len(names) > maxSubscriptions) {
 		return fmt.Sprintf(replycode.TooLarge+" a connection has at most %d subscriptions; use patterns, or more connections", maxSubscriptions)
 	}
-	if h.bytes+need > maxNames {
-		return fmt.Sprintf(replycode.Busy+" the subscriptions of all connections would take %d bytes, limit %d; try again later", h.bytes+need, maxNames)
+	if limit := h.limit.Load(); h.bytes+need > limit {
+		return fmt.Sprintf(replycode.Busy+" the subscriptions of all connections would take %d bytes, limit %d; try again later", h.bytes+need, limit)
 	}
 	return ""
 }
 
 // add subscribes and returns how many subscriptions of the kind the session has.
-func (h *hub) add(s *Session, t topic, name []byte) int64 {
+func (h *hub) add(s *Session, t topic, name []byte) (count int64, isNew bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s.subs == nil {
@@ -95,24 +107,27 @@ func (h *hub) add(s *Session, t topic, name []byte) int64 {
 	s.subs.cancelClose()
 	own := s.subs.of[t]
 	if _, has := own[string(name)]; has {
-		return s.subs.count(t)
+		return s.subs.count(t), false
 	}
 	if own == nil {
-		own = map[string]struct{}{}
+		own = map[string]int32{}
 		s.subs.of[t] = own
 	}
 	key := string(name)
-	own[key] = struct{}{}
+	own[key] = 1
 	if h.names[t][key] == nil {
 		h.names[t][key] = subscribers{}
 		h.interest(t, key, true)
 	}
-	h.names[t][key][s] = struct{}{}
+	h.names[t][key][s] = h.relay == nil
+	if len(h.names[t][key]) > 1 {
+		h.recount(t, key)
+	}
 	h.bytes += int64(len(key) + nameCost)
 	if s.subs.total.Add(1) == 1 {
 		h.listening.Add(1)
 	}
-	return s.subs.count(t)
+	return s.subs.count(t), true
 }
 
 // remove ends a subscription, if there is one, and returns how many the session
@@ -135,6 +150,8 @@ func (h *hub) drop(s *Session, t topic, name string) int64 {
 		if len(all) == 0 {
 			delete(h.names[t], name)
 			h.interest(t, name, false)
+		} else {
+			h.recount(t, name)
 		}
 		h.bytes -= int64(len(name) + nameCost)
 		if s.subs.total.Add(-1) == 0 {
@@ -202,7 +219,7 @@ func (s *Server) publish(m *publication) (n int) {
 	if all := h.names[m.topic()][string(m.channel)]; all.take(m.origin) {
 		n += s.pushToAll(all, m.origin, m.encode())
 	}
-	if m.shard || len(h.names[onPattern]) == 0 {
+	if m.shard || len(h.names[onPattern]) == 0 || !h.mayTake(m.origin) {
 		return n
 	}
 	name := string(m.channel)
@@ -212,6 +229,20 @@ func (s *Server) publish(m *publication) (n int) {
 		}
 	}
 	return n
+}
+
+// mayTake is false if only feeds listen, and none of them gets the messages of an origin. Behind proxies, that spares all
+// nodes but the publisher's the matching of patterns. mu is held.
+func (h *hub) mayTake(origin string) bool {
+	deaf := int64(0)
+	for s := range h.feeds.sessions {
+		if s.subs.takes(origin) {
+			return true
+		}
+		deaf += min(s.subs.total.Load(), 1)
+	}
+
+	return h.listening.Load() > deaf
 }
 
 // take reports whether any of them gets a message from an origin. hub.mu is held.
@@ -325,20 +356,22 @@ func (s *Server) LeaveShards(gone func(channel string) bool) {
 	}
 }
 
-// eachName calls fn for every name of a kind with its number of listeners.
-func (h *hub) eachName(t topic, fn func(name string, n int)) {
+// eachName calls fn for every name of a kind that has listeners, as a session counts them.
+func (h *hub) eachName(asker *Session, t topic, fn func(name string)) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	for _, name := range slices.Sorted(maps.Keys(h.names[t])) {
-		fn(name, len(h.names[t][name]))
+		if asker.listeners(t, name) > 0 {
+			fn(name)
+		}
 	}
 }
 
-// size is how many sessions listen to a name.
-func (h *hub) size(t topic, name []byte) int {
+// size is how many listen to a name, as a session counts them.
+func (h *hub) size(asker *Session, t topic, name []byte) int {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return len(h.names[t][string(name)])
+	return asker.listeners(t, string(name))
 }
 
 // counts returns how many channels, shard channels and patterns a session subscribes to or, for

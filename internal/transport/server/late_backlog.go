@@ -23,8 +23,10 @@ const (
 	maxRetransmitWait = 2 * time.Minute
 )
 
-// repeatsAbandoned tells whether the client is ioredis. That names itself from version 5.8 on, perhaps with a suffix.
-func (s *Session) repeatsAbandoned() bool { return strings.HasPrefix(s.Library(), "ioredis") }
+// repeatsAbandoned tells whether the client is ioredis or its fork. ioredis names itself from version 5.8 on, perhaps with a suffix.
+func (s *Session) repeatsAbandoned() bool {
+	return strings.HasPrefix(s.Library(), "ioredis") || strings.HasPrefix(s.Library(), "iovalkey")
+}
 
 // backlogs are the sessions of ioredis that stay open after their node was replaced. Only watchReach uses the maps.
 type backlogs struct {

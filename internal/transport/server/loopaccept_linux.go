@@ -30,7 +30,8 @@ func (a *rawArrival) serve(s *Session) {
 	c := &loopConn{buffers: buffers{srv: s.srv, s: s}, assigned: a.loop, l: a.loop.loopPool.loopFor(a.loop), fd: int32(a.fd)}
 	s.transport = c
 	if s.relayed {
-		s.deferred.loopIndex = a.loop.loopIndex
+		s.deferred.loopIndex = c.l.loopIndex
+		s.deferred.assigned = a.loop.loopIndex
 	}
 	a.loop.load.Add(1)
 	if s.srv.o.TLS != nil && !isUnix(a.local) {
@@ -82,7 +83,7 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 		}
 		return nil, errors.Join(err, unix.Close(int(l.socket.fd)))
 	}
-	if count > 1 && l.loops[0].poller.MayHold() && s.o.Relay == nil {
+	if count > 1 && l.loops[0].poller.MayHold() {
 		l.working.Store(1)
 	}
 	gate := newHandshakeGate(s.o.BufferLimit)

@@ -42,7 +42,7 @@ func (l *loop) waitAsRelay() (events []unix.EpollEvent, err error) {
 		delay := min(max(worked/2, relayDelay), maxRelayDelay)
 		least, began = min(active/3, maxBatchTarget), began+delay
 		l.poller.SetDelay(delay)
-	case active <= 1:
+	case active <= 1 && !l.srv.o.BesideNode:
 		for polls := 0; l.srv.elapsed()-began < pollFor; polls++ {
 			if events, err = l.poller.Wait(0, 1); len(events) > 0 || err != nil {
 				break

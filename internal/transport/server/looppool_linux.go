@@ -75,10 +75,14 @@ func (l *loop) balance() {
 	l.streams.hasUnread()
 	for i, c := range l.misplaced {
 		l.misplaced[i] = nil
-		if c.stream.state == streaming {
+		c.inMisplaced = false
+		switch {
+		case c.s.relayed:
+			c.followPool()
+		case c.stream.state == streaming:
 			c.stopStream() // it moves after its next request
-		} else if c.movable() {
-			c.moveTo(l.loopPool.loopFor(c.assigned))
+		case c.movable():
+			c.moveTo(c.home())
 		}
 	}
 	l.misplaced = l.misplaced[:0]
@@ -90,19 +94,27 @@ func (c *loopConn) movable() bool {
 		c.waiting == 0 && c.stream.state == polled && c.stream.first == 0
 }
 
+// markMisplaced has balance look at the connection. It is listed once, since it may belong to another loop afterwards.
+func (c *loopConn) markMisplaced() {
+	if !c.inMisplaced {
+		c.inMisplaced = true
+		c.l.misplaced = append(c.l.misplaced, c)
+	}
+}
+
 // moveTo hands the connection to another loop, unless a message about it is on its way. It sends
 // both kinds of message itself, which keeps other goroutines from reading c.l meanwhile.
-func (c *loopConn) moveTo(to *loop) {
+func (c *loopConn) moveTo(to *loop) (moved bool) {
 	l := c.l
 	if c.stopRequested.Swap(true) {
-		return
+		return false
 	}
 	if c.pushPending.Swap(true) {
 		l.post(c, stopRequested)
-		return
+		return false
 	}
 	if !c.control(unix.EPOLL_CTL_DEL, 0) {
-		return
+		return false
 	}
 	l.unwatch(c)
 	c.vacate()
@@ -119,4 +131,5 @@ func (c *loopConn) moveTo(to *loop) {
 	c.l = to
 	to.inbox = append(to.inbox, message{c, arrived}, message{c, stopRequested}, message{c, pushPending})
 	to.signal()
+	return true
 }

@@ -31,7 +31,7 @@ func (s *Session) monitor() {
 	if s.monitors.Swap(true) {
 		return
 	}
-	m.all[s] = struct{}{}
+	m.all[s] = true
 	m.n.Store(int32(len(m.all)))
 	s.w.Simple("OK")
 }

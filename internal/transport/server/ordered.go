@@ -36,6 +36,9 @@ func (s *Session) declareOrder(word []byte) {
 	if string(word) == replycode.CapaSignOff {
 		s.change(func(p *profile) { p.signsOff = true })
 	}
+	if string(word) == replycode.CapaScriptsLater {
+		s.change(func(p *profile) { p.scriptsLater = true })
+	}
 	if addr, ok := bytes.CutPrefix(word, []byte(replycode.CapaOwnerOnly)); ok {
 		s.declareOwnerOnly(addr)
 	}
@@ -47,6 +50,9 @@ func (s *Session) declareOrder(word []byte) {
 
 // Ordered reports whether the client has said CLIENT CAPA ordered, as a proxy does.
 func (s *Session) Ordered() bool { return s.refused != nil }
+
+// TakesScriptsLater reports whether the client has also said replycode.CapaScriptsLater.
+func (s *Session) TakesScriptsLater() bool { return s.Ordered() && s.profile.Load().scriptsLater }
 
 // signsOff reports whether a session that executes nothing more should end with replycode.SignOff.
 func (s *Session) signsOff() bool {

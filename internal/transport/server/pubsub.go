@@ -73,15 +73,25 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 			s.w.Error(refusal)
 			return
 		}
-		defer relay.Subscribed()
 	}
 	if refusal := s.maySubscribe(does.topic, args); refusal != "" {
 		s.refuseSubscription(refusal)
 		return
 	}
+	var fresh []string
 	for _, name := range names {
-		n := s.srv.hub.add(s, does.topic, name)
+		n, isNew := s.srv.hub.add(s, does.topic, name)
 		s.subscribed(does.word, name, n)
+		if isNew && s.relayed {
+			fresh = append(fresh, string(name))
+		}
+	}
+	if s.relayed {
+		if refusal := s.awaitUpstream(does.topic, fresh); refusal != "" {
+			s.w.Buf = s.w.Buf[:s.mark]
+			s.w.Error(refusal)
+		}
+		return
 	}
 	if does.topic != onShard || s.isFeed() {
 		return
@@ -106,7 +116,7 @@ func (s *Session) endSubscriptions(cmd *command.Command, args [][]byte, end func
 		s.suspend(cmd, args)
 	default:
 		end()
-		relay.Subscribed()
+		relay.Unsubscribed()
 	}
 }
 
@@ -161,15 +171,8 @@ func (s *Session) subscribed(word string, name []byte, n int64) {
 // pubSub executes a subcommand of PUBSUB.
 func (s *Session) pubSub(cmd *command.Command, args [][]byte) {
 	h, w := &s.srv.hub, &s.w
-	if s.srv.o.Login != nil { // the answer is about other users, so the server that knows this one decides
-		if !s.mayWait {
-			s.suspend(cmd, args)
-			return
-		}
-		if refusal := s.srv.o.Relay.MaySubscribe(s, args); refusal != "" {
-			w.Error(refusal)
-			return
-		}
+	if s.relayed && s.relaysPubSub(cmd, args) {
+		return
 	}
 	switch cmd.ID {
 	case command.PubSubChannels:
@@ -177,8 +180,7 @@ func (s *Session) pubSub(cmd *command.Command, args [][]byte) {
 	case command.PubSubShardChannels:
 		s.listChannels(onShard, args)
 	case command.PubSubNumPat:
-		_, _, patterns := h.counts(nil)
-		w.Int(int64(patterns))
+		w.Int(int64(s.countPatterns()))
 	case command.PubSubNumSub, command.PubSubShardNumSub:
 		t := onChannel
 		if cmd.ID == command.PubSubShardNumSub {
@@ -187,11 +189,34 @@ func (s *Session) pubSub(cmd *command.Command, args [][]byte) {
 		w.Array(2 * len(args[2:]))
 		for _, name := range args[2:] {
 			w.Bulk(name)
-			w.Int(int64(h.size(t, name)))
+			w.Int(int64(h.size(s, t, name)))
 		}
 	case command.PubSubHelp:
 		s.help("PUBSUB", pubSubHelp)
 	}
+}
+
+// relaysPubSub leaves PUBSUB to the Relay, and reports whether nothing is left to do.
+func (s *Session) relaysPubSub(cmd *command.Command, args [][]byte) bool {
+	if !s.mayWait {
+		s.suspend(cmd, args)
+		return true
+	}
+
+	// With Options.Login the answer is about other users, so the server that knows this one decides.
+	relay := s.srv.o.Relay
+	if refusal := relay.MaySubscribe(s, args); refusal != "" {
+		s.w.Error(refusal)
+		return true
+	}
+	if cmd.ID == command.PubSubHelp {
+		return false
+	}
+
+	reply := relay.AnswerPubSub(args)
+	s.w.Raw(reply)
+
+	return reply != nil
 }
 
 // listChannels answers CHANNELS and SHARDCHANNELS [pattern].
@@ -207,7 +232,7 @@ func (s *Session) listChannels(t topic, args [][]byte) {
 	}
 	var names []string
 	size := 0
-	s.srv.hub.eachName(t, func(name string, _ int) {
+	s.srv.hub.eachName(s, t, func(name string) {
 		if size <= s.w.Limit && (all || (name != "" || len(args[2]) == 0) && pattern.Match([]byte(name))) {
 			names = append(names, name)
 			size += len(name)

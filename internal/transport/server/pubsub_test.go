@@ -117,7 +117,7 @@ func TestListenerThatDoesNotRead(t *testing.T) {
 		s.Publish([]byte("c"), msg, false)
 		fast.expect(want)
 	}
-	eventually(t, "one listens", func() bool { return s.hub.size(onChannel, []byte("c")) == 1 })
+	eventually(t, "one listens", func() bool { return s.Receivers([]byte("c"), false) == 1 })
 	if n := s.Publish([]byte("c"), msg, false); n != 1 {
 		t.Errorf("%d got it, want 1", n)
 	}

@@ -43,8 +43,8 @@ func (s *Server) pushToAll(all subscribers, origin string, msg []byte) (n int) {
 		defer shared.release(s)
 	}
 
-	for session := range all {
-		if session.subs.takes(origin) && session.push(msg, shared) {
+	for session, hears := range all {
+		if hears && session.subs.takes(origin) && session.push(msg, shared) {
 			n++
 		}
 	}

@@ -25,19 +25,41 @@ type Relay interface {
 	Flush(loopIndex int)
 	// Leaving says that a session only waits for its deferred replies, and then ends.
 	Leaving(s *Session)
+	// IsSettling reports whether a session waits for nothing but ordinary replies, and so can soon be moved.
+	IsSettling(s *Session) bool
+	// Move gives a session without deferred replies another index, unless it returns false. Neither may block.
+	Move(s *Session, loopIndex int) bool
 
 	// Interest reports the first subscriber of a name, or that the last has gone. kind is
 	// SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE. It must not block.
 	Interest(kind command.ID, name string, wanted bool)
-	// MaySubscribe returns the error for a subscription or for PUBSUB, or "". Subscribed returns once
-	// all that Interest has reported is in effect. Both may block for a bounded time.
+	// Recount reports every other change of the number of a name's subscribers. It must not block.
+	Recount(kind command.ID, name string, subscribers int)
+
+	// These may block for a bounded time. MaySubscribe returns the error for a subscription or for PUBSUB, or "".
 	MaySubscribe(s *Session, args [][]byte) (refusal string)
-	Subscribed()
+	// Subscribed and Unsubscribed return once all that was reported is in effect. The first returns the error if one of
+	// some names could not be subscribed to.
+	Subscribed(kind command.ID, names []string) (refusal string)
+	Unsubscribed()
+	// AnswerPubSub returns the encoded reply to a subcommand of PUBSUB, or nil if this server's own is right.
+	AnswerPubSub(args [][]byte) []byte
 }
 
 // LoopIndex returns the number of the session's event loop. Sessions without one are spread over as
 // many numbers as Options.Loops says.
 func (s *Session) LoopIndex() int { return s.deferred.loopIndex }
+
+// Pin keeps a session on one loop for good, because the Relay is about to tie something to that. If it can, it first gives the session the
+// index that it would have under load, so that pinned sessions do not gather on the few loops of a calm time.
+func (s *Session) Pin() {
+	d := s.deferred
+	if !d.pinned && d.head == nil && s.srv.o.Relay.Move(s, d.assigned) {
+		d.loopIndex = d.assigned
+	}
+
+	d.pinned = true
+}
 
 // WantsOtherDatabase reports whether the session's last SELECT named another database than its own. That
 // was refused, for whatever reason, but the client may not have looked.
@@ -116,6 +138,33 @@ func (h *hub) interest(t topic, name string, wanted bool) {
 	if h.relay != nil {
 		h.relay.Interest(subscribesTo[t], name, wanted)
 	}
+}
+
+// recount calls Relay.Recount. h.mu is held.
+func (h *hub) recount(t topic, name string) {
+	if h.relay != nil {
+		h.relay.Recount(subscribesTo[t], name, len(h.names[t][name]))
+	}
+}
+
+// awaitUpstream lets the session's new subscriptions begin once the upstream has them, or ends them if that refuses one. Until
+// then they get no messages, which would otherwise follow the error.
+func (s *Session) awaitUpstream(t topic, fresh []string) (refusal string) {
+	refusal = s.srv.o.Relay.Subscribed(subscribesTo[t], fresh)
+
+	h := &s.srv.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	for _, name := range fresh {
+		if refusal != "" {
+			h.drop(s, t, name)
+		} else if _, has := s.subs.of[t][name]; has {
+			h.names[t][name][s] = true
+		}
+	}
+
+	return refusal
 }
 
 // loginElsewhere is login by Options.Login. A user of that name here contributes only rules; other

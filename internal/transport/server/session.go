@@ -110,6 +110,7 @@ type profile struct {
 	readOnly, triesAgain      bool
 	readsFresh                bool
 	signsOff                  bool
+	scriptsLater, sumsFeeds   bool
 	noEvict                   bool
 	ownerOnlyProxy            string // see OwnerOnlyProxies
 }

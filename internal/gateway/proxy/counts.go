@@ -1,0 +1,154 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// Applications such as Socket.IO ask PUBSUB NUMSUB how many servers there are, and each server may have a proxy of its own.
+// Every node has a feed of every proxy, with all its topics. With Options.CountForAll a feed also says which of them have more
+// than one subscriber, so any one node can answer for all proxies.
+
+const (
+	// countsPerCommand bounds the words of one CLIENT CAPA.
+	countsPerCommand = 512
+	// countTries is how many nodes are asked at most. While a cluster is upgraded, only some can answer.
+	countTries = 3
+)
+
+// Recount implements server.Relay.
+func (h handler) Recount(kind command.ID, name string, subscribers int) {
+	if !h.o.CountForAll {
+		return
+	}
+
+	s := h.sides[New].subs
+	s.inbox.Lock()
+	s.inbox.counts[topic{kind, name}] = subscribers
+	s.inbox.Unlock()
+	s.wake.Notify()
+}
+
+// takeCounts has the feeds tell those that have changed. mu is held.
+func (s *subscriber) takeCounts(counts map[topic]int) {
+	for t, subscribers := range counts {
+		if _, wanted := s.wanted[t]; !wanted {
+			continue
+		}
+
+		delete(s.counts, t)
+		if subscribers > 1 {
+			s.counts[t] = subscribers
+		}
+		for _, f := range s.feeds {
+			f.recount[t] = true
+		}
+	}
+}
+
+// tellCounts queues the counts that a feed owes, behind its subscriptions. mu is held.
+func (s *subscriber) tellCounts(f *feed) {
+	if len(f.recount) == 0 {
+		return
+	}
+
+	var words []string
+	for t, owed := range f.recount {
+		if owed && f.isOwn() && f.topics[t] {
+			words = append(words, msgfeed.Count(t.kind, t.name, max(s.counts[t], 1)))
+		}
+	}
+	f.recount = map[topic]bool{}
+
+	for some := range slices.Chunk(words, countsPerCommand) {
+		f.send(append([]string{"CLIENT", "CAPA"}, some...)...)
+	}
+}
+
+// AnswerPubSub implements server.Relay.
+func (h handler) AnswerPubSub(args [][]byte) []byte {
+	u, _ := h.route()
+	sh := u.shape.Load()
+	if !h.o.CountForAll || sh == nil {
+		return nil
+	}
+	if !sh.native || !sh.cluster {
+		h.countOwnOnly("the upstream is no cluster of ring-cache")
+		return nil
+	}
+
+	var lacks string
+	var failure error
+	nodes := u.nodes()
+	for _, addr := range nodes[:min(len(nodes), countTries)] {
+		reply, why, err := u.askForSums(addr, args)
+		switch {
+		case err != nil:
+			failure = err
+		case why != "":
+			lacks = why
+		default:
+			return reply
+		}
+	}
+
+	if lacks != "" || failure == nil {
+		h.countOwnOnly(lacks)
+		return nil
+	}
+
+	// This proxy's own count would look like an answer.
+	var w resp.Writer
+	w.Error(unavailable(failure))
+
+	return w.Buf
+}
+
+// askForSums returns a node's reply to PUBSUB for all feeds, or what it lacks for that.
+func (u *upstream) askForSums(addr string, args [][]byte) (reply []byte, lacks string, err error) {
+	if err := u.breakers.Check(addr); err != nil {
+		return nil, "", err
+	}
+
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	defer cancel()
+
+	// A list of channels can be long, so it stays off the shared connections. It is the same in both protocols.
+	x, err := u.p.dedicated.get(ctx, connKey{u, u.p.own, addr, 2})
+	if err != nil {
+		return nil, "", err
+	}
+	defer u.p.dedicated.put(x)
+
+	req := resp.AppendCommand(resp.AppendCommandStrings(nil, "CLIENT", "CAPA", msgfeed.Sums), args...)
+	first, err := x.do(ctx, req, 0)
+	if err != nil {
+		return nil, "", err
+	}
+	if said := decode(first); isError(said) {
+		lacks = said.Text()
+	} else if said.Text() != msgfeed.SumsReply {
+		lacks = addr + " runs an earlier release"
+	}
+
+	if reply, err = x.do(ctx, nil, 0); err != nil {
+		return nil, "", err
+	}
+	if bytes.HasPrefix(reply, []byte("-NOPERM")) {
+		lacks = decode(reply).Text()
+	}
+
+	return bytes.Clone(reply), lacks, nil
+}
+
+func (p *Proxy) countOwnOnly(why string) {
+	p.ownCountsLogged.Do(func() {
+		p.log.Warn("PUBSUB counts only this proxy's subscribers, in spite of pubsub-counts; that needs a cluster of 0.2.0 or later, "+
+			"and +pubsub +client|capa for the proxy's user", "why", why)
+	})
+}

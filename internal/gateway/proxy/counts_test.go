@@ -1,0 +1,97 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+)
+
+func TestProxiesCountedOnlyTheirOwnSubscribers(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		one := s.proxy("one", Options{CountForAll: true})
+		two := s.proxy("two", Options{CountForAll: true})
+		asking := s.dial(s.proxy("three", Options{CountForAll: true}).Addr())
+
+		var last *conn
+		for _, p := range []*Proxy{one, two, two, two} {
+			last = s.dial(p.Addr())
+			last.do("SUBSCRIBE requests; SSUBSCRIBE room,1; PSUBSCRIBE r*")
+		}
+		s.dial(one.Addr()).do("SUBSCRIBE only; PSUBSCRIBE o*")
+		s.dial("a:7001").do("SUBSCRIBE direct")
+
+		const all = "PUBSUB NUMSUB requests only none; PUBSUB SHARDNUMSUB room,1; PUBSUB CHANNELS; PUBSUB SHARDCHANNELS r*; PUBSUB NUMPAT"
+		asking.want(all, "[requests 4 only 1 none 0]; [room,1 4]; [only requests]; [room,1]; 2")
+		asking.want("HELLO 3; PUBSUB NUMSUB requests; PUBSUB CHANNELS a b", "...; [requests 4]; -ERR unknown subcommand...")
+
+		// Cluster clients add these up.
+		s.dial("b:7001").want("PUBSUB NUMSUB requests", "[requests 2]")
+
+		last.do("UNSUBSCRIBE requests")
+		asking.want("PUBSUB NUMSUB requests", "[requests 3]")
+		last.Close()
+
+		for _, name := range []string{"a", "b", "c"} {
+			s.replace(name, map[string]string{"a": "b", "b": "c", "c": "a"}[name])
+		}
+		s.settle()
+		asking.want(all, "[requests 3 only 1 none 0]; [room,1 3]; [only requests]; [room,1]; 2")
+
+		two.Close()
+		<-time.After(time.Second)
+		asking.want("PUBSUB NUMSUB requests", "[requests 1]")
+	})
+}
+
+func TestPubSubStaysLocalWithoutTheSettingOrTheRight(t *testing.T) {
+	users := func(o *node.Options) { o.Users = []string{"proxy on >pw ~* &* +@all -pubsub"} }
+
+	withSite(t, users, func(t *testing.T, s *site) {
+		var log sharedLog
+		unset := s.proxy("unset", Options{})
+		limited := s.proxy("limited", log.into(Options{CountForAll: true, Upstream: limitedUser}))
+		for _, p := range []*Proxy{unset, unset, limited} {
+			s.dial(p.Addr()).do("SUBSCRIBE requests")
+		}
+
+		s.dial(unset.Addr()).want("PUBSUB NUMSUB requests", "[requests 2]")
+		s.dial(limited.Addr()).want("PUBSUB NUMSUB requests; PUBSUB NUMPAT", "[requests 1]; 0")
+		if lines := log.count("counts only this proxy's subscribers"); lines != 1 {
+			t.Errorf("%d lines in the log: %s", lines, &log.text)
+		}
+	})
+}
+
+func TestPubSubStaysLocalBeforeAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	earlier := startScripted(t, func(_ int, line string) string {
+		switch {
+		case line == "RING HELP":
+			return "*0"
+		case strings.HasPrefix(line, "PUBSUB"):
+			return "*2\r\n+requests\r\n:7"
+		}
+		return ""
+	})
+
+	dial(t, startProxy(t, Options{CountForAll: true}, earlier.addrs[0]).Addr()).want("PUBSUB NUMSUB requests", "[requests 0]")
+}
+
+func TestOwnCountPassedForThatOfAllWhileNoNodeAnswered(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{CountForAll: true})
+		c := s.dial(p.Addr())
+		s.dial(s.proxy("other", Options{CountForAll: true}).Addr()).do("SUBSCRIBE requests")
+
+		first, others := publishingNode(p)
+		s.Net.Block("proxy", first, true)
+		c.want("PUBSUB NUMSUB requests", "[requests 1]")
+
+		for _, name := range others {
+			s.Net.Block("proxy", name, true)
+		}
+		c.want("PUBSUB NUMSUB requests", "-RCUNAVAILABLE...")
+	})
+}

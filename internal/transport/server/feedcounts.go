@@ -1,0 +1,66 @@
+package server
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
+)
+
+// A proxy subscribes once for all of its clients, so a node's PUBSUB counts proxies. A feed can say for how many clients it
+// has a subscription, and a proxy can ask for the sums of all feeds. The answers to other sessions stay as they are, because
+// cluster clients add up those of all nodes.
+
+// declareCount handles a word of CLIENT CAPA. hub.mu is held, and the session is a feed.
+func (s *subscriptions) declareCount(word []byte) {
+	kind, name, count, ok := msgfeed.ParseCount(word)
+	if !ok {
+		return
+	}
+
+	own := s.of[subscribing[kind].topic]
+	if _, has := own[string(name)]; has {
+		own[string(name)] = count
+	}
+}
+
+// declareSums handles CLIENT CAPA with msgfeed.Sums, and reports whether it was that. The reply tells the proxy that this release knows the word.
+func (s *Session) declareSums(words [][]byte) bool {
+	if s.relayed || !slices.EqualFunc(words, [][]byte{[]byte(msgfeed.Sums)}, bytes.Equal) {
+		return false
+	}
+
+	s.change(func(p *profile) { p.sumsFeeds = true })
+	s.w.Simple(msgfeed.SumsReply)
+
+	return true
+}
+
+// listeners is what PUBSUB tells this session of the subscribers of a name. hub.mu is held.
+func (s *Session) listeners(t topic, name string) (n int) {
+	all := s.srv.hub.names[t][name]
+	if !s.profile.Load().sumsFeeds {
+		return len(all)
+	}
+
+	for other := range all {
+		if other.subs.feed != nil {
+			n += int(other.subs.of[t][name])
+		}
+	}
+
+	return n
+}
+
+// countPatterns answers PUBSUB NUMPAT.
+func (s *Session) countPatterns() (n int) {
+	h := &s.srv.hub
+	if !s.profile.Load().sumsFeeds {
+		_, _, n = h.counts(nil)
+		return n
+	}
+
+	h.eachName(s, onPattern, func(string) { n++ })
+
+	return n
+}
