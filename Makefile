@@ -139,7 +139,7 @@ MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
-RACED_IN_CI = loader|nearcache|node|respclient|server|transfer
+RACED_IN_CI = loader|nearcache|node|proxy|respclient|server|transfer
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)

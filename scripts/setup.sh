@@ -51,6 +51,7 @@ case "${1:-}" in
     wants python3-pymemcache /usr/bin/python3 -c 'import pymemcache'
     wants 'php-cli php-redis' php --ri redis
     wants 'php-symfony-cache php-symfony-lock' php -r 'require "Symfony/Component/Cache/autoload.php"; require "Symfony/Component/Lock/autoload.php";'
+    wants php-predis php -r 'require "Predis/autoload.php";'
     wants python3-django-redis /usr/bin/python3 -c 'import django_redis'
     wants git has git
     ;;

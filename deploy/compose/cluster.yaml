@@ -21,6 +21,7 @@ x-node: &node
     # These replace what the file says of machines, and the log mentions each.
     RINGCACHE_ADDR: ":7001"
     RINGCACHE_PROXY_ADDR: ":6379"
+    RINGCACHE_CLOSE_PORT_FIRST: "on" # a client that is refused tries the next address of the name "cache"
     RINGCACHE_SEEDS: cache-1:7001,cache-2:7001,cache-3:7001
     RINGCACHE_MAX_MEMORY: 256mb
     # RINGCACHE_COMPRESS: "product:*;page:*" # see docs/operate/compression.md

@@ -4,5 +4,6 @@ config:
   max-value: 4mb
   await-members: 20s
   on-message-gap: close
+  pubsub-counts: all
   # Each pod is also a proxy, so the service has one address for any Redis client.
   proxy-addr: ":6379"

@@ -10,6 +10,8 @@ upstream: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
 profile: production
 # Close subscribers that may have missed messages, so that they know.
 on-message-gap: close
+# PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
+pubsub-counts: all
 
 # /metrics and /readyz. A node on this machine has port 8500.
 admin: 127.0.0.1:8501

@@ -25,6 +25,8 @@ admin: 127.0.0.1:8500
 
 # For a built-in proxy (proxy-addr): close subscribers that may have missed messages, so that they know.
 on-message-gap: close
+# And PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
+pubsub-counts: all
 
 # TLS, with passwords for clients. Turning it on later means stopping the whole cluster.
 #tls-cert: /etc/ringcache/node.pem
