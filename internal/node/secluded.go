@@ -161,17 +161,19 @@ type witnessAnswer struct {
 func (n *Node) checkPlace(silent, isolated time.Duration) selfcheck.Outcome {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	asking, cancel := context.WithTimeout(n.ctx, selfcheck.CheckWait)
+	asking, cancel := context.WithTimeout(n.ctx, selfcheck.MaxStarvedWait)
 	defer cancel()
 
 	began := time.Now()
 	since := n.clock.Now().Add(-silent)
 	asked := n.witnesses()
 	answers := make(chan witnessAnswer, len(asked))
-	c := placeCheck{n: n, open: len(asked), suspensions: n.barrier.Counts().Suspensions}
 	for _, m := range asked {
-		calls.Go(func() { answers <- n.askAfterCut(asking, m, since) }) // ends with asking
+		calls.Go(func() { answers <- n.askUnlessSilent(asking, m, since) }) // ends with asking
 	}
+
+	// The barrier can be busy for a second, if this node has just dropped its members. The calls must not wait for it.
+	c := placeCheck{n: n, open: len(asked), suspensions: n.barrier.Counts().Suspensions}
 
 	tick := time.NewTicker(timing.Tick)
 	defer tick.Stop()
@@ -267,6 +269,29 @@ func (c *placeCheck) conclude(silent time.Duration) selfcheck.Outcome {
 	}
 
 	return selfcheck.Alone
+}
+
+// askUnlessSilent gives a witness CheckWait to answer. One that answers the probes of membership is only slow, or this
+// node is, so it has until ctx ends: giving up on it would release commands to entries that may be old.
+func (n *Node) askUnlessSilent(ctx context.Context, m topology.Member, since time.Time) witnessAnswer {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	limit := time.AfterFunc(selfcheck.CheckWait, func() {
+		if n.gate.Silent() || !n.seesAlive(m.ID) {
+			cancel()
+		}
+	})
+	defer limit.Stop()
+
+	return n.askAfterCut(ctx, m, since)
+}
+
+// seesAlive asks membership itself, since the View may lag behind it.
+func (n *Node) seesAlive(id topology.NodeID) bool {
+	return slices.ContainsFunc(n.membership().Snapshot().Members, func(p membership.Peer) bool {
+		return p.ID == id && p.Health == membership.Alive
+	})
 }
 
 // askAfterCut is askWitness for a node that may have dropped the witness. One that is silent or gone knows nothing.

@@ -89,8 +89,27 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	b.starved = ((b.rechecking && b.starved) || b.now().Sub(b.rechecked) >= timing.Starved) && !b.awaitsFiles()
 	b.longAway = ((b.rechecking && b.longAway) || stood >= longStandstill) && !b.awaitsFiles()
 	b.rechecking, b.suspended = true, false
+	b.verdict = noVerdict
 	b.standIns = nil
 	return b.askEverybody()
+}
+
+// verdict is what the agreements to a Recheck say so far.
+type verdict uint8
+
+const (
+	noVerdict verdict = iota
+	notReplaced
+	wasReplaced // so the members that have yet to answer may have newer entries too
+)
+
+// noteVerdict follows an agreement. clash are the slots that both this node and that member have served.
+func (b *Barrier) noteVerdict(clash *Set) {
+	if !clash.Empty() {
+		b.verdict = wasReplaced
+	} else if b.verdict == noVerdict {
+		b.verdict = notReplaced
+	}
 }
 
 // suspend stops serving until every member has agreed anew.

@@ -56,7 +56,8 @@ type Options struct {
 	Self      func() topology.Member
 	View      func() *topology.View
 	Observer  func() Observer // returns nil until membership runs
-	OnContact func()          // any member has answered
+	OnContact func()          // any member has answered a call
+	OnProbe   func()          // or a probe
 	Lag       *timing.Peak    // of this node
 	Speeds    *timing.Peers   // of the others; every answer and timeout is noted there
 	Logger    *slog.Logger

@@ -78,7 +78,7 @@ func (l *Conns) answersOnLane(ctx context.Context, m topology.Member) bool {
 	if err != nil || v.Kind == resp.Error {
 		return false
 	}
-	l.o.OnContact()
+	l.o.OnProbe()
 
 	return true
 }
@@ -126,7 +126,7 @@ func (l *Conns) ping(ctx context.Context, c probeConn) (answered bool, err error
 		return true, fmt.Errorf("%w: %s: %s", errs.ErrUnavailable, c.Addr(), v.Text())
 	}
 
-	l.o.OnContact()
+	l.o.OnProbe()
 	return true, nil
 }
 

@@ -36,6 +36,7 @@ type Gate struct {
 
 	until  atomic.Int64 // gateOpen while there are no others
 	heard  atomic.Int64 // the last answer of any peer
+	probed atomic.Int64 // the last answer to a probe, in ms
 	noted  atomic.Bool  // see Note
 	checks atomic.Uint64
 	awake  atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
@@ -175,7 +176,7 @@ func (g *Gate) Wait(ctx context.Context) error {
 				return nil
 			}
 			extended = true
-			timer.Reset(2 * maxStarvedWait)
+			timer.Reset(2 * MaxStarvedWait)
 		case <-ctx.Done():
 			return fmt.Errorf("%w: this process has stood still, and no other member has said in time whether it still owns its slots; repeat the call: %w",
 				errs.ErrUnavailable, ctx.Err())
@@ -243,7 +244,7 @@ type Node struct {
 	// Recheck asks the members for the node's slots, after a standstill or an isolation of some length.
 	Recheck func(stood, isolated time.Duration)
 	// Check finds out whether a secluded node was replaced in its silence, part of which may have been an isolation.
-	// It returns within CheckWait, unless it has called Outdate.
+	// It returns within CheckWait, unless members are heard or it has called Outdate.
 	Check func(silent, isolated time.Duration) Outcome
 }
 

@@ -21,7 +21,7 @@ import (
 //	           +-----------------+-----------+
 
 const (
-	// CheckWait is how long the members have to answer a secluded node. It leaves a client time for its command
+	// CheckWait is how long silent members have to answer a secluded node. It leaves a client time for its command
 	// within a timeout of one second, which is the proxy's.
 	CheckWait = timing.Nested
 	// deadlineShare says how much of its time an embedded call spends on members that may not exist any more: one part in so many.

@@ -13,14 +13,14 @@ import (
 const (
 	// answerFactor is how much longer than putting the question it may take to send it and to act on an answer.
 	answerFactor = 4
-	// maxStarvedWait bounds that time.
-	maxStarvedWait = 10 * time.Second
+	// MaxStarvedWait bounds that time.
+	MaxStarvedWait = 10 * time.Second
 )
 
 // AnswersDue returns until when requests wait for the members, whom the node has been asking since a time.
 func (g *Gate) AnswersDue(began time.Time) time.Time {
 	usual := began.Add(RecheckWait)
-	slow := time.Now().Add(min(answerFactor*time.Since(began), maxStarvedWait))
+	slow := time.Now().Add(min(answerFactor*time.Since(began), MaxStarvedWait))
 	if !slow.After(usual) {
 		return usual
 	}
@@ -39,6 +39,26 @@ func (g *Gate) AwaitMembers(ctx context.Context, until time.Time, changed func()
 
 		g.noteRunning()
 	}
+}
+
+// ProbeAnswered is Contact for the answer to a probe. Other replies may have waited in a socket through a standstill,
+// and say nothing about the time after it.
+func (g *Gate) ProbeAnswered() {
+	g.probed.Store(g.clock.Now().UnixMilli())
+	g.Contact()
+}
+
+// AwaitHeardMembers follows AwaitMembers after a standstill. A member that has answered a probe since then is not
+// silent: it is slow, or this node is. Requests then wait on, until the answers leave no doubt.
+func (g *Gate) AwaitHeardMembers(ctx context.Context, stood time.Duration, changed func() <-chan struct{}, answered func() bool) {
+	// Membership may have woken a moment before the gate did.
+	midway := g.woke.Load() - stood.Milliseconds()/2
+	if answered() || g.probed.Load() < midway {
+		return
+	}
+
+	g.starved.Store(true)
+	g.AwaitMembers(ctx, time.Now().Add(MaxStarvedWait-RecheckWait), changed, answered)
 }
 
 // noteRunning leaves a real standstill for renew to find.

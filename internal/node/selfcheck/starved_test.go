@@ -48,7 +48,7 @@ func TestStarvedNodeServedOldValuesBeforeItsMembersCouldAnswer(t *testing.T) {
 	}{
 		{"a calm node that nobody answers", 20 * time.Millisecond, never, RecheckWait},
 		{"a starved node", 2500 * time.Millisecond, 4 * time.Second, 6500 * time.Millisecond},
-		{"a starved node that nobody answers", 2800 * time.Millisecond, never, 2800*time.Millisecond + maxStarvedWait},
+		{"a starved node that nobody answers", 2800 * time.Millisecond, never, 2800*time.Millisecond + MaxStarvedWait},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			held, rechecks := heldAfterFreeze(t, c.asking, c.answering)

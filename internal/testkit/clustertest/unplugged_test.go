@@ -29,7 +29,7 @@ type unplugged struct {
 	ofZ    string   // one of them
 }
 
-func newUnplugged(t *testing.T, s *Sim, members int) *unplugged {
+func newUnplugged(t *testing.T, s *Sim, members int, changes ...func(*node.Options)) *unplugged {
 	s.Net.Buffered = true
 	s.Clock = NewClocks().Of
 	s.Gossip = NewGossipNet(s.Net)
@@ -37,6 +37,9 @@ func newUnplugged(t *testing.T, s *Sim, members int) *unplugged {
 		o.JoinSteps = 1
 		o.Replicas = 1
 		o.AfterCrash = "keep"
+		for _, change := range changes {
+			change(o)
+		}
 	}
 
 	u := &unplugged{Sim: s, t: t}

@@ -443,6 +443,22 @@ var mutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestRestartOnASlowDiskMadeTheOtherNodesEvict/beyond_the_life",
 	},
+	{
+		name:  "slow members pass for silent ones after a cut",
+		file:  "../node/secluded.go",
+		right: "n.gate.Silent() || !n.seesAlive(m.ID)",
+		wrong: "true",
+		pkg:   "../testkit/clustertest",
+		test:  "TestSlowMembersPassedForSilentOnesAfterACut",
+	},
+	{
+		name:  "slow members pass for silent ones after a freeze",
+		file:  "../node/selfcheck/starved.go",
+		right: "answered() || g.probed.Load() < midway",
+		wrong: "midway != 0",
+		pkg:   "../testkit/clustertest",
+		test:  "TestSlowMembersPassedForSilentOnesAfterAFreeze",
+	},
 }
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
