@@ -207,7 +207,12 @@ func (d *author) addPressure() {
 		if d.chance(50) {
 			d.say("slow %c %s", eastNames[d.IntN(2)], a.Words[1])
 		}
-		d.say("job %s %d", a.Words[0], pick(d, []int{90_000, 180_000}))
+
+		// At a low warm-rate, moving so many keys takes hours, as the user has asked.
+		keys := pick(d, []int{90_000, 180_000})
+		if acts[0].Options["warm-rate"] == "" {
+			d.say("job %s %d", a.Words[0], keys)
+		}
 	}
 }
 
