@@ -88,6 +88,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	// A starved node hears nobody for seconds, and so begins another Recheck in the middle of its return.
 	b.starved = ((b.rechecking && b.starved) || b.now().Sub(b.rechecked) >= timing.Starved) && !b.awaitsFiles()
 	b.longAway = ((b.rechecking && b.longAway) || stood >= longStandstill) && !b.awaitsFiles()
+	b.woken = (b.rechecking && b.woken) || stood > 0
 	b.rechecking, b.suspended = true, false
 	b.verdict = noVerdict
 	b.standIns = nil
@@ -110,6 +111,24 @@ func (b *Barrier) noteVerdict(clash *Set) {
 	} else if b.verdict == noVerdict {
 		b.verdict = notReplaced
 	}
+}
+
+func (b *Barrier) isDoubted() bool { return b.rechecking && !b.suspended && b.verdict != notReplaced }
+
+// losesDoubtedSlots tells whether the targets take slots from a node that has just woken, as when it drops its weight.
+// A Recheck asks only for owned slots, so it would serve these from its old entries until their owners came for them.
+func (b *Barrier) losesDoubtedSlots() bool {
+	if !b.woken || !b.isDoubted() {
+		return false
+	}
+
+	for slot := range uint16(len(b.history)) {
+		if _, owned := b.cur.owner(slot); owned && b.slots.Serving(slot) && !b.owns(slot) {
+			return true
+		}
+	}
+
+	return false
 }
 
 // suspend stops serving until every member has agreed anew.

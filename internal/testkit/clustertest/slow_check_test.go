@@ -13,7 +13,8 @@ import (
 
 // slowQuestions delays the calls by which z asks for its place. Probes pass, as between machines that are short of CPU.
 type slowQuestions struct {
-	slow atomic.Bool
+	slow        atomic.Bool
+	quickTenure bool // only the barrier's calls are slow
 }
 
 func (q *slowQuestions) slowFor(d time.Duration) {
@@ -40,24 +41,15 @@ func (q *slowQuestions) install(o *node.Options) {
 type slowQuestionConn struct {
 	net.Conn
 	questions *slowQuestions
-	asked     atomic.Bool
 }
 
 func (c *slowQuestionConn) Write(b []byte) (int, error) {
-	if bytes.Contains(b, []byte("RC.TENURE")) || bytes.Contains(b, []byte("RC.RELEASE")) {
-		c.asked.Store(true)
-	}
-
-	return c.Conn.Write(b)
-}
-
-func (c *slowQuestionConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if c.asked.Swap(false) && c.questions.slow.Load() {
+	tenure := bytes.Contains(b, []byte("RC.TENURE")) && !c.questions.quickTenure
+	if c.questions.slow.Load() && (tenure || bytes.Contains(b, []byte("RC.RELEASE"))) {
 		pass(2 * time.Second)
 	}
 
-	return n, err
+	return c.Conn.Write(b)
 }
 
 // unblock ends a cut that has cost no connection.
@@ -82,6 +74,23 @@ func TestSlowMembersPassedForSilentOnesAfterACut(t *testing.T) {
 	})
 }
 
+// freezeZ has z replaced while all keys get a value, and ends at the moment at which it wakes.
+func (u *unplugged) freezeZ(clocks *Clocks, value string) {
+	// The goroutines of z cannot be stopped. Commands keep it from taking the time for a seclusion.
+	neighbour := u.connect("neighbour", "z:7001")
+	u.unplug()
+	for range 18 {
+		if _, err := neighbour.Ask(time.Second, "GET", u.ofZ); err != nil {
+			u.t.Fatal(err)
+		}
+		pass(time.Second)
+	}
+	u.store(value)
+
+	clocks.Away("z", 9*time.Second)
+	u.unblock()
+}
+
 func TestSlowMembersPassedForSilentOnesAfterAFreeze(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		var questions slowQuestions
@@ -89,22 +98,34 @@ func TestSlowMembersPassedForSilentOnesAfterAFreeze(t *testing.T) {
 		u := newUnplugged(t, s, 3, questions.install, func(o *node.Options) { o.Now = clocks.Of(o.Host) })
 		read := u.reader("z:7001", "GET|"+u.ofZ)
 
-		// The goroutines of z cannot be stopped. Commands keep it from taking the time for a seclusion.
-		neighbour := u.connect("neighbour", "z:7001")
-		u.unplug()
-		for range 18 {
-			if _, err := neighbour.Ask(time.Second, "GET", u.ofZ); err != nil {
-				t.Fatal(err)
-			}
-			pass(time.Second)
-		}
-		u.store("new")
-
-		clocks.Away("z", 9*time.Second)
+		u.freezeZ(clocks, "new")
 		questions.slowFor(4 * time.Second)
-		u.unblock()
 
 		u.keepReading(map[string]func() (string, error){"GET": read})
+	})
+}
+
+func TestNodeThatDroppedItsWeightOnWakingServedOldValues(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		questions := slowQuestions{quickTenure: true}
+		clocks := NewClocks()
+		u := newUnplugged(t, s, 3, questions.install, func(o *node.Options) {
+			o.Now = clocks.Of(o.Host)
+			o.SteadyAfter = time.Minute
+		})
+
+		u.freezeZ(clocks, "old")
+		pass(30 * time.Second)
+		read := u.reader("z:7001", "GET|"+u.ofZ)
+
+		u.freezeZ(clocks, "new")
+		questions.slowFor(4 * time.Second)
+		u.keepReading(map[string]func() (string, error){"GET": read})
+
+		v := s.Get("z").Node.View()
+		if self, _ := v.Index(s.ID("z")); v.OwnedBy(self) > 0 {
+			t.Error("z has kept its weight")
+		}
 	})
 }
 

@@ -459,6 +459,14 @@ var mutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestSlowMembersPassedForSilentOnesAfterAFreeze",
 	},
+	{
+		name:  "a node that wakes and drops its weight serves on",
+		file:  "handoff/barrier.go",
+		right: "if b.losesDoubtedSlots() {",
+		wrong: "if false {",
+		pkg:   "../testkit/clustertest",
+		test:  "TestNodeThatDroppedItsWeightOnWakingServedOldValues",
+	},
 }
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
