@@ -50,6 +50,7 @@ var frameworks = []framework{
 	{name: "limits moving window", command: "MOVING=1 " + debianPython + "limits_windows.py", at: atAnyAddress},
 	{name: "Laravel cache", command: "php laravel_cache.php", at: atAnyAddress},
 	{name: "Laravel tags", command: "php laravel_tags.php", at: atAnyAddress},
+	{name: "Laravel tags in one slot", command: "TAG=1 php laravel_tags.php", at: atAnyAddress},
 	{name: "Laravel throttle", command: "php laravel_throttle.php", at: atAnyAddress},
 	{name: "PHP sessions", command: "TEXT=1 php php_memcached_session.php", at: []string{atMemcached}},
 	{name: "MediaWiki", command: "bash mediawiki.sh", at: atOneAddress},
