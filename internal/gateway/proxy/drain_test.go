@@ -189,7 +189,9 @@ func TestStoppingProxyCutRequestsThatAnotherWouldHaveServed(t *testing.T) {
 		end := time.Now().Add(8 * time.Second)
 		for i := range 10 {
 			workers.Go(func() {
-				for <-time.After(time.Duration(i) * 10 * time.Millisecond); time.Now().Before(end); {
+				<-time.After(time.Duration(i) * 10 * time.Millisecond)
+
+				for time.Now().Before(end) {
 					if err := s.serveRequest(addrs); err != nil {
 						t.Error(err)
 						return
