@@ -18,7 +18,7 @@ import (
 const (
 	// feedLag is for how many ms a change may be in the engine's feed before it reaches a queue.
 	feedLag = 1000
-	// maxEnded bounds what is remembered. Of further slots nothing is known.
+	// maxEnded bounds what is remembered. The oldest ends make room for new ones.
 	maxEnded = 2 * engine.Slots
 	// Keys are worth a walk over what is remembered once they take heavyBytes, and then once in pruneEvery ms.
 	heavyBytes = 256 << 10
@@ -38,6 +38,7 @@ type missedChanges struct {
 	holders map[uint64]int // how many of those each process has
 	bytes   int64          // of their keys
 	pruned  int64          // ms
+	crowded int64          // when makeRoom last found nothing old enough, in ms
 }
 
 type endedCopies struct {
@@ -64,6 +65,9 @@ func (m *missedChanges) end(t *target, slot uint16, since, now int64) {
 	if len(m.ended) >= maxEnded/2 && now-m.pruned > feedLag {
 		m.pruneLocked(now, reconcile.FadeFor.Milliseconds())
 	}
+	if len(m.ended) >= maxEnded && now-m.crowded > feedLag {
+		m.makeRoom(now)
+	}
 
 	if m.ended == nil {
 		m.ended = map[holding]*endedCopies{}
@@ -72,6 +76,18 @@ func (m *missedChanges) end(t *target, slot uint16, since, now int64) {
 	if m.ended[h] == nil && len(m.ended) < maxEnded {
 		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since}, fed: t.carriedUntil(), at: now}
 		m.holders[h.process]++
+	}
+}
+
+// makeRoom forgets the oldest ends. A few restarts of other members fill the table with processes that will never
+// take over, and without the newest ends this node's return would cost the sessions that were renewed in its absence.
+func (m *missedChanges) makeRoom(now int64) {
+	for age := reconcile.FadeFor.Milliseconds() / 2; age >= feedLag && len(m.ended) > maxEnded*3/4; age /= 2 {
+		m.pruneLocked(now, age)
+	}
+
+	if len(m.ended) >= maxEnded {
+		m.crowded = now
 	}
 }
 

@@ -163,3 +163,20 @@ func TestWriteThatHadArrivedCountedAsMissedForLackOfAnAnswer(t *testing.T) {
 		}
 	})
 }
+
+func TestEarlierRestartsLeftNoRoomForWhatCopiesHadMissed(t *testing.T) {
+	var m missedChanges
+	now := int64(1_000_000)
+
+	for boot := range uint64(6) {
+		holder := &target{peer: handoff.Peer{ID: nodeID(0), Boot: boot}}
+		for slot := range uint16(engine.Slots / 2) {
+			m.end(holder, slot, now, now)
+		}
+
+		if known := m.holders[holder.peer.Process()]; known != engine.Slots/2 || len(m.ended) > maxEnded {
+			t.Fatalf("after %d restarts, %d slots of the last process are known, and %d in all", boot, known, len(m.ended))
+		}
+		now += time.Minute.Milliseconds()
+	}
+}

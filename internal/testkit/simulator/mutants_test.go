@@ -467,6 +467,14 @@ var mutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestNodeThatDroppedItsWeightOnWakingServedOldValues",
 	},
+	{
+		name:  "earlier restarts crowd out what copies have missed",
+		file:  "replica/missed.go",
+		right: "m.makeRoom(now)",
+		wrong: "",
+		pkg:   "replica",
+		test:  "TestEarlierRestartsLeftNoRoomForWhatCopiesHadMissed",
+	},
 }
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
