@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -124,5 +125,24 @@ func TestFirstNodeListedTheBulkLoadOfANewCluster(t *testing.T) {
 	r.Tick(0)
 	if !l.on || l.until != 0 || r.Settled() {
 		t.Errorf("with a suspect: %+v", l)
+	}
+}
+
+func TestLogEndedBeforeASlowSaverWasBack(t *testing.T) {
+	l := &fakeLog{now: 1e12}
+	r := NewRecorder(l, true)
+	self, saver := topology.NodeID{1}, topology.NodeID{2}
+
+	r.Members(map[topology.NodeID]bool{self: true, saver: false})
+	r.AwaitSaver(saver, time.Hour)
+	r.Members(map[topology.NodeID]bool{self: true})
+
+	for minute := 1; minute <= 70; minute++ {
+		l.now += time.Minute.Milliseconds()
+		r.Tick(0)
+
+		if (minute < 60 && !l.on) || (minute == 70 && l.on) {
+			t.Fatalf("after %d minutes, changes are listed: %v", minute, l.on)
+		}
 	}
 }

@@ -440,8 +440,8 @@ var mutants = []mutant{
 		file:  "reconcile/recorder.go",
 		right: "max(leftFor, r.savers[id])",
 		wrong: "leftFor",
-		pkg:   "../testkit/clustertest",
-		test:  "TestRestartOnASlowDiskMadeTheOtherNodesEvict/beyond_the_life",
+		pkg:   "reconcile",
+		test:  "TestLogEndedBeforeASlowSaverWasBack",
 	},
 	{
 		name:  "slow members pass for silent ones after a cut",
