@@ -76,6 +76,9 @@ func (c *Client) Ask(ctx context.Context, args ...string) (resp.Value, error) {
 		var broken *respclient.Error
 		unsure := errors.As(err, &broken) && broken.Sent && !question(args)
 		switch {
+		case errors.As(err, &said) && said.Code() == "TRYAGAIN" && question(args):
+			// A node that has just woken refuses the connections that may be from before. That ends no wait.
+			err = errors.New(said.Error())
 		case err == nil, errors.As(err, &said), errors.Is(err, errs.ErrAuth):
 			return v, err
 		case ctx.Err() != nil && unsure:
