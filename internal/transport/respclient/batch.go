@@ -229,7 +229,7 @@ func (b *batch) pipeline(p *part, idx []int) {
 	e := p.e
 	until := b.ops[idx[0]].until
 	large := b.largeBytes(idx)
-	via := e.laneFor(large)
+	via := e.laneFor(large, large > 0 && b.r.replicaFor(&b.ops[idx[0]], e) != nil)
 	if !via.owe(b.ctx, large, until) {
 		for _, i := range idx {
 			b.out[i] = Result{Addr: e.addr, Err: endError(b.ctx, e.addr, false)}

@@ -114,9 +114,9 @@ func (r *Router) expect(o *op) {
 	}
 }
 
-// laneFor returns the endpoint of a Router's call: e, or for a large read its second one. A dial is never waited for, since
+// laneFor returns the endpoint of a Router's call: e, or for a large read its second one. Its first dial is not waited for, since
 // the call would have been in time without it.
-func (e *endpoint) laneFor(expected int) *endpoint {
+func (e *endpoint) laneFor(expected int, hasReplica bool) *endpoint {
 	if expected == 0 {
 		return e
 	}
@@ -128,11 +128,14 @@ func (e *endpoint) laneFor(expected int) *endpoint {
 	lane := e.large
 	e.mu.Unlock()
 
-	if !lane.connected() {
+	// Once it has worked, a lane that breaks under its backlog is dialled again by the reads, or they would flood the first connection.
+	if lane.connected() {
+		lane.hasWorked.Store(true)
+	} else if !lane.hasWorked.Load() || lane.wasDown(time.Now()) {
 		_, _ = lane.dial() // a later read tries again
 		return e
 	}
-	if lane.isSilent(time.Now()) { // it would wait for room there, and never get to a replica
+	if hasReplica && lane.isSilent(time.Now()) { // it would wait for room there, and never get to the replica
 		return e
 	}
 

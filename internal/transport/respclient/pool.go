@@ -147,6 +147,8 @@ type endpoint struct {
 	isLane bool
 	owed   int // bytes, on a lane
 	paid   await.Broadcast
+
+	hasWorked atomic.Bool // a lane has had a connection
 }
 
 // flight is one dial. conn and err are set before done is closed.

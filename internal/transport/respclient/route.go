@@ -106,7 +106,7 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 			return res
 		}
 	}
-	via := e.laneFor(o.expected)
+	via := e.laneFor(o.expected, replica != nil)
 	if !via.owe(ctx, o.expected, o.until) {
 		return Result{Addr: e.addr, Err: endError(ctx, e.addr, false)}
 	}
