@@ -35,12 +35,10 @@ func TestIORedisRepeatedTimedOutWritesOverNewerOnes(t *testing.T) {
 		return nil
 	})
 
+	// Both survivors must know. One that is a moment behind would send go-redis to the frozen node, and go-redis
+	// keeps such a table for a minute if all its calls go there.
 	f.await(2*waitLimit, "the takeover", func() error {
-		owners, err := slotOwners(seed)
-		if err == nil && owners[slotOf(keys[0])] == frozen.Addr {
-			return errors.New("the frozen node has its slots")
-		}
-		return err
+		return errors.Join(hasReplaced(f.procs[0].Addr, frozen.Addr), hasReplaced(f.procs[1].Addr, frozen.Addr))
 	})
 	other := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{seed}})
 	defer other.Close()
@@ -57,6 +55,22 @@ func TestIORedisRepeatedTimedOutWritesOverNewerOnes(t *testing.T) {
 	}
 
 	f.await(waitLimit, "new writes of ioredis", func() error { return write("newest") })
+}
+
+// hasReplaced returns nil if a survivor names an absent node as the owner of no slot.
+func hasReplaced(survivor, absent string) error {
+	owners, err := slotOwners(survivor)
+	if err != nil {
+		return err
+	}
+
+	for slot, owner := range owners {
+		if owner == absent {
+			return fmt.Errorf("%s says that %s has slot %d", survivor, absent, slot)
+		}
+	}
+
+	return nil
 }
 
 // keysAt returns keys that a node owns.

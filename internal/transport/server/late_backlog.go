@@ -17,8 +17,10 @@ const RefusedForGood = replycode.Late + " the command may have waited through a 
 
 const (
 	// maxBacklogRounds ends a backlog that never pauses. New writes look the same, and fail for so long.
-	// It counts the rounds of watchReach, which a starved process makes as slowly as it reads.
+	// It counts the rounds of watchReach in which the session has read all that had arrived.
 	maxBacklogRounds = 4
+	// maxRoundsBehind bounds the other rounds, for a client that writes faster than the node can refuse.
+	maxRoundsBehind = 40
 	// maxRetransmitWait is the longest pause that TCP makes between two attempts.
 	maxRetransmitWait = 2 * time.Minute
 )
@@ -39,7 +41,8 @@ type backlogs struct {
 // backlog is what the rounds have seen of a session.
 type backlog struct {
 	reachable  time.Time // since when its writes could arrive and be refused
-	rounds     int       // since they do
+	behind     int       // rounds in which bytes waited in its socket
+	rounds     int       // the other rounds since then
 	lastActive time.Time // at the last of those
 }
 
@@ -67,7 +70,7 @@ func (b *backlogs) awaits(c *Session, d *doubt, now time.Time) bool {
 		log.reachable = now
 	}
 
-	if log.endsAt(now, d, c.lastActive()) {
+	if log.endsAt(now, d, c.lastActive(), c.transport.inputWaits()) {
 		c.doubt.Store(b.over)
 		return false
 	}
@@ -78,7 +81,13 @@ func (b *backlogs) awaits(c *Session, d *doubt, now time.Time) bool {
 }
 
 // endsAt notes a round, and tells whether the backlog is over.
-func (l *backlog) endsAt(now time.Time, d *doubt, lastActive time.Time) bool {
+func (l *backlog) endsAt(now time.Time, d *doubt, lastActive time.Time, hasUnread bool) bool {
+	// A process that lacks processor time can go through rounds without reading. That is no pause of the client.
+	if hasUnread {
+		l.behind++
+		return l.behind > maxRoundsBehind
+	}
+
 	if d.cut && !lastActive.After(d.to) {
 		// TCP doubles its pause each time, so the next attempt can be as far off as the first. The cut was noticed late.
 		cut := l.reachable.Sub(d.from)

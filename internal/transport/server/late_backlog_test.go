@@ -1,7 +1,6 @@
 package server
 
 import (
-	"net"
 	"testing"
 	"time"
 )
@@ -13,17 +12,21 @@ func TestHowLongABacklogIsAwaited(t *testing.T) {
 	for name, c := range map[string]struct {
 		cut         time.Duration // its length; 0: the process stood still
 		first, last time.Duration // when commands arrive, after the verdict
+		unread      time.Duration // for how long bytes wait in the socket
 		want        time.Duration
 	}{
-		"idle":                         {first: never, last: never, want: reachEvery},
-		"a backlog of a second":        {last: time.Second, want: time.Second + reachEvery},
-		"commands without end":         {last: time.Hour, want: maxBacklogRounds * reachEvery},
-		"idle beyond a cut":            {cut: 20 * time.Second, first: never, last: never, want: 40*time.Second + reachEvery},
-		"idle beyond a long cut":       {cut: time.Hour, first: never, last: never, want: maxRetransmitWait + reachEvery},
-		"retransmitted long after one": {cut: 20 * time.Second, first: 15 * time.Second, last: 15 * time.Second, want: 15*time.Second + reachEvery},
+		"idle":                  {first: never, last: never, want: reachEvery},
+		"a backlog of a second": {last: time.Second, want: time.Second + reachEvery},
+		"commands without end":  {last: time.Hour, want: maxBacklogRounds * reachEvery},
+		"a starved node closed it with writes unread": {first: never, last: never, unread: 5 * time.Second, want: 5*time.Second + reachEvery},
+		"more than the node can refuse":               {last: time.Hour, unread: time.Hour, want: maxRoundsBehind * reachEvery},
+		"idle beyond a cut":                           {cut: 20 * time.Second, first: never, last: never, want: 40*time.Second + reachEvery},
+		"idle beyond a long cut":                      {cut: time.Hour, first: never, last: never, want: maxRetransmitWait + reachEvery},
+		"retransmitted long after one":                {cut: 20 * time.Second, first: 15 * time.Second, last: 15 * time.Second, want: 15*time.Second + reachEvery},
 	} {
 		d := &doubt{cut: c.cut > 0, from: verdict.Add(-c.cut), to: verdict.Add(-c.cut / 2)}
-		s := &Session{srv: &Server{started: verdict.Add(-2 * time.Hour)}, transport: &stdTransport{conn: reachable{}}}
+		socket := &reachable{}
+		s := &Session{srv: &Server{started: verdict.Add(-2 * time.Hour)}, transport: socket}
 		s.profile.Store(&profile{libName: "ioredis"})
 
 		var b backlogs
@@ -33,6 +36,7 @@ func TestHowLongABacklogIsAwaited(t *testing.T) {
 			if waited >= c.first {
 				s.active.Store((2*time.Hour + min(waited, c.last)).Milliseconds())
 			}
+			socket.unread = waited < c.unread
 			b.beginRound()
 			if !b.awaits(s, d, verdict.Add(waited)) {
 				break
@@ -46,6 +50,11 @@ func TestHowLongABacklogIsAwaited(t *testing.T) {
 }
 
 // reachable is a connection whose other end answers probes.
-type reachable struct{ net.Conn }
+type reachable struct {
+	transport
+	unread bool
+}
 
-func (reachable) OutOfReach() bool { return false }
+func (*reachable) outOfReach() bool { return false }
+
+func (r *reachable) inputWaits() bool { return r.unread }

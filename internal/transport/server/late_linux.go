@@ -36,6 +36,12 @@ func unanswered(fd int) bool {
 	return err == nil && max(info.Probes, info.Retransmits) > 1 && int64(info.Last_ack_recv) >= outOfReachAfter.Milliseconds()
 }
 
+func socketHasUnread(fd int) bool {
+	unread, err := unix.IoctlGetInt(fd, unix.SIOCINQ)
+
+	return err == nil && unread > 0
+}
+
 // timeInBacklog returns how long a connection has waited to be accepted.
 func timeInBacklog(a arrival) (waited time.Duration) {
 	look := func(fd uintptr) {
@@ -69,6 +75,31 @@ func (c *loopConn) outOfReach() bool {
 	defer c.mu.Unlock()
 
 	return unanswered(int(c.fd))
+}
+
+func (c *loopConn) inputWaits() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return socketHasUnread(int(c.fd))
+}
+
+// owesRefusals puts off the end of a session in doubt whose bytes wait in the ring's buffers, where inputWaits cannot see
+// them. It stops the ring from receiving more, so that they run out. Only the loop calls it.
+func (c *loopConn) owesRefusals() bool {
+	if c.stream.first == 0 || !c.s.InDoubt() {
+		return false
+	}
+
+	c.stopStream()
+
+	return true
+}
+
+func (t *stdTransport) inputWaits() (has bool) {
+	t.withSocket(func(fd uintptr) { has = socketHasUnread(int(fd)) })
+
+	return has
 }
 
 func (t *stdTransport) probe(often bool) {

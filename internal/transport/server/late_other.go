@@ -18,3 +18,5 @@ func timeInBacklog(a arrival) time.Duration {
 func (*stdTransport) probe(bool) {}
 
 func (*stdTransport) socketOutOfReach() bool { return false }
+
+func (*stdTransport) inputWaits() bool { return false }

@@ -43,6 +43,8 @@ type transport interface {
 	// probe has the kernel probe a silent client often, or ends that. outOfReach reports that it gets no answers.
 	probe(often bool)
 	outOfReach() bool
+	// inputWaits reports whether bytes of the client wait in the socket. It is false where the system does not tell.
+	inputWaits() bool
 }
 
 // acceptor is a listener together with the transport of its connections.
