@@ -143,7 +143,12 @@ func (r *run) round(ctx context.Context, f *fault) error {
 		failure = r.awaitAnswers(ctx, f.settled)
 	}
 
-	return errors.Join(failure, r.judgeRound(ctx, f, evidence))
+	verdict := r.judgeRound(ctx, f, evidence)
+	if failure != nil {
+		r.site.dumpGoroutines(ctx)
+	}
+
+	return errors.Join(failure, verdict)
 }
 
 // awaitAnswers waits until the cache has answered for every key after an instant.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
@@ -174,6 +175,20 @@ func (s *site) awaitReplicated(ctx context.Context) error {
 	}
 
 	return err
+}
+
+// dumpGoroutines ends the nodes with SIGQUIT, so that their logs show what they were waiting for.
+func (s *site) dumpGoroutines(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	// All get the signal first, or the later ones would show how they take over from the earlier.
+	for _, p := range s.nodes {
+		p.Signal(syscall.SIGQUIT)
+	}
+	for _, p := range s.nodes {
+		_ = p.Wait(ctx) // its exit code is that of a crash
+	}
 }
 
 // checkQuotas makes sure that sessions and locks are promised to stay, also while a machine is away.

@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
@@ -373,6 +374,23 @@ func TestMembersCalledAReturnedNodeOnTheirOldConnections(t *testing.T) {
 		pass(200 * time.Millisecond)
 		if got := s.Do("a", "GET", key).Text(); got != "written apart" {
 			t.Errorf("a returns %q", got)
+		}
+	})
+}
+
+// After a cut too short for anybody to be dropped, the node still has its connections from before, which stay silent
+// until TCP tries again. With only two members, no third can relay its calls either.
+func TestUnpluggedNodeAskedOnItsOldConnections(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		u := newUnplugged(t, s, 2)
+		u.unplug()
+		pass(4 * time.Second)
+		u.plugIn()
+
+		began := time.Now()
+		value, err := u.reader(s.Get("z").Addr, "GET|"+u.ofZ)()
+		if took := time.Since(began); err != nil || !strings.Contains(value, "old") || took >= selfcheck.CheckWait/2 {
+			t.Errorf("the first read gives %q, %v after %v", value, err, took)
 		}
 	})
 }

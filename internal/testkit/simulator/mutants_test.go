@@ -156,12 +156,12 @@ var mutants = []mutant{
 		finding: "old",
 	},
 	{
-		name:    "an unplugged node waits for its old connections",
-		file:    "../node/health.go",
-		right:   "n.conns.Reconnect()",
-		wrong:   "",
-		script:  "unplugged-node-returns",
-		finding: "unsettled",
+		name:  "an unplugged node waits for its old connections",
+		file:  "../node/health.go",
+		right: "n.conns.Reconnect()",
+		wrong: "",
+		pkg:   "../testkit/clustertest",
+		test:  "TestUnpluggedNodeAskedOnItsOldConnections",
 	},
 	{
 		name:    "members take an unplugged node back before it has asked them",
