@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
+	"github.com/ringcache/ringcache/internal/transport/certs"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -28,8 +30,12 @@ func TestClusterLinkOverRealSockets(t *testing.T) {
 			err := nodes[0].Set(ctx, "k", []byte("v"), 0)
 			for i, n := range nodes {
 				dial := respclient.Options{Password: passwords[i], DialTimeout: time.Minute}
-				if n.tls != nil {
-					dial.Dialer = n.tls.Dialer(new(net.Dialer))
+				if o.TLSCert != "" {
+					store, bad := certs.Load(certs.Files{Cert: cert, Key: key, CA: cert}, nil, slog.New(slog.DiscardHandler))
+					if bad != nil {
+						t.Fatal(bad)
+					}
+					dial.Dialer = store.Dialer(new(net.Dialer))
 				}
 				c, _ := controlclient.NewClient(dial, n.Addr())
 				_, refused := c.Order(ctx, "LINK", "ADD", "twin", "none", nodes[1-i].Addr())

@@ -201,7 +201,7 @@ type Options struct {
 	// PlaceSlots replaces the built-in placements, and ignores Tokens and Bound. All
 	// nodes need the same one, under a name of its own of at most 32 characters. It is
 	// called for every actual or planned change of members and must not panic. Pins
-	// override its result.
+	// override its result. A changed rule needs a new name, and a stop of all nodes.
 	PlaceSlots SlotPlacement
 
 	// MaxMemory limits keys, values, their overhead and connection buffers, in bytes;
@@ -228,7 +228,9 @@ type Options struct {
 	// MaxClasses, including the class of all other keys.
 	Classes []Class
 	// Eviction is the program's own eviction policy, instead of Classes. Its methods
-	// are called while the cache holds locks.
+	// are called while the cache holds locks. It does not decide which keys keep their replicas:
+	// a crash of a full node can lose its whole share of the keys that the policy keeps. Name
+	// those keys in KeyClasses too.
 	Eviction EvictionPolicy
 	// KeyClasses name the keys that stay under every policy, and keep their replicas, within a quota. An
 	// example is "logins high session:* cart:* quota=10%"; see docs/reference/eviction.md. They apply

@@ -2,13 +2,9 @@ package ringcache
 
 import (
 	"context"
-	"errors"
-	"io"
-	"log/slog"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -16,8 +12,6 @@ import (
 type board struct {
 	mu     sync.Mutex
 	listed map[string]int
-	calls  []time.Time
-	fail   int // so many calls fail at once
 }
 
 func (b *board) Seeds(context.Context) (out []string, err error) {
@@ -38,14 +32,6 @@ func (b *board) change(addr string, by int) {
 }
 
 func (b *board) Register(ctx context.Context, addr string) error {
-	b.mu.Lock()
-	b.calls = append(b.calls, time.Now())
-	if b.fail > 0 {
-		b.fail--
-		b.mu.Unlock()
-		return errors.New("the board is full")
-	}
-	b.mu.Unlock()
 	b.change(addr, 1)
 	<-ctx.Done()
 	b.change(addr, -1)
@@ -101,37 +87,4 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 			t.Fatal(what)
 		}
 	}
-}
-
-// A registry that refuses is asked again, less and less often, and every 30 s at the
-// end.
-func TestRegistrationIsRepeated(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := &board{listed: map[string]int{}, fail: 8}
-		began := time.Now()
-		reg := register(b, "a:1", slog.New(slog.NewTextHandler(io.Discard, nil)))
-		<-time.After(5 * time.Minute)
-		synctest.Wait()
-		if s, _ := b.Seeds(t.Context()); len(s) != 1 {
-			t.Errorf("listed %q after %d calls", s, len(b.calls))
-		}
-		var at []float64
-		for _, c := range b.calls {
-			at = append(at, c.Sub(began).Seconds())
-		}
-		want := []float64{0, 1, 3, 7, 15, 31, 61, 91, 121}
-		if len(at) != len(want) || at[3] != want[3] || at[8] != want[8] {
-			t.Errorf("called after %v s, want %v", at, want)
-		}
-		reg.end()
-		reg.end()
-		if s, _ := b.Seeds(t.Context()); len(s) != 0 {
-			t.Errorf("listed %q after the end", s)
-		}
-		var none *registration
-		none.end()
-		if register(seeds{}, "a:1", nil) != nil {
-			t.Error("a Discovery that lists nobody is a registration")
-		}
-	})
 }

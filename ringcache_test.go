@@ -164,33 +164,6 @@ func TestShutdownCommand(t *testing.T) {
 	<-n.Done()
 }
 
-func TestAdvertised(t *testing.T) {
-	for _, tc := range []struct {
-		name, advertise, host string
-	}{
-		{"address of the listener", "", "127.0.0.1"},
-		{"a name", "cache.example", "cache.example"},
-		{"an address with a port", "10.0.0.1:9000", "10.0.0.1"},
-		{"IPv6", "2001:db8::1", "2001:db8::1"},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			o := Options{Addr: "127.0.0.1:0", Advertise: tc.advertise}
-			ln, err := o.listen(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer ln.Close()
-			host, port, err := o.advertised(t.Context(), ln, seeds{})
-			if err != nil || host != tc.host || port == 0 {
-				t.Errorf("%q %d %v", host, port, err)
-			}
-			if strings.HasSuffix(tc.advertise, ":9000") && port != 9000 {
-				t.Errorf("port %d", port)
-			}
-		})
-	}
-}
-
 func TestMaxMemoryMeantInMegabytes(t *testing.T) {
 	if _, err := Open(Options{MaxMemory: 512}); !errors.Is(err, ErrConfig) {
 		t.Errorf("error %v", err)
@@ -199,7 +172,4 @@ func TestMaxMemoryMeantInMegabytes(t *testing.T) {
 
 func TestGossipAddrWithoutAnIP(t *testing.T) {
 	open(t, Options{Addr: "127.0.0.1:0", GossipAddr: "localhost:0"})
-	if got := (Options{GossipAddr: ":17001"}).gossipBind(nil); got != "0.0.0.0:17001" {
-		t.Error(got)
-	}
 }

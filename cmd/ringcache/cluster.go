@@ -117,6 +117,7 @@ current rate limits, and how many more reads would reach the origin.`,
 	}
 	var count int
 	var weight float64
+	var zone string
 	add := query(&cobra.Command{
 		Use: "add [ADDR]...", Short: "Plan adding nodes", Args: cobra.ArbitraryArgs,
 		Example: "  ringcache cluster plan add --count 2\n  ringcache cluster plan add 10.0.0.4:7001",
@@ -131,6 +132,9 @@ take different slots, but about as many.`,
 			return controlapi.Plan{}, usage(fmt.Errorf("--count %d: must be at least 1", count))
 		}
 		words := []string{"PLAN", "ADD", "COUNT", strconv.Itoa(max(count, len(args))), "WEIGHT", strconv.FormatFloat(weight, 'g', -1, 64)}
+		if zone != "" {
+			words = append(words, "ZONE", zone)
+		}
 		for _, a := range args {
 			words = append(words, "ADDR", a)
 		}
@@ -138,6 +142,7 @@ take different slots, but about as many.`,
 	}, planTable)
 	add.Flags().IntVar(&count, "count", 1, "number of new nodes, if there are more than addresses")
 	add.Flags().Float64Var(&weight, "weight", 1, "weight of each new node")
+	add.Flags().StringVar(&zone, "zone", "", "zone of each new node, for a custom placement that looks at zones")
 	cmd.AddCommand(add, query(&cobra.Command{
 		Use: "remove NODE...", Short: "Plan removing nodes", Args: cobra.MinimumNArgs(1), Example: "  ringcache cluster plan remove 127.0.0.1:7003",
 		Long: `Plan removing nodes. "worst" is the load on the origin if they crash instead.`,

@@ -66,8 +66,8 @@ func (f *keyFlag) Type() string {
 
 // addConfigFlags adds --config and a flag for every key. The function that it returns
 // reads the file, the environment and those flags.
-func addConfigFlags(cmd *cobra.Command) (load func() (*config.Config, error)) {
-	return addFlagsOf(cmd, config.Input{})
+func addConfigFlags(cmd *cobra.Command, custom setting.Custom) (load func() (*config.Config, error)) {
+	return addFlagsOf(cmd, config.Input{Custom: custom})
 }
 
 // addFlagsOf is addConfigFlags for a node or, with base.Proxy, for a proxy.
@@ -75,7 +75,7 @@ func addFlagsOf(cmd *cobra.Command, base config.Input) (load func() (*config.Con
 	in := flagInput{Input: base}
 	cmd.Flags().SortFlags = false // the table is ordered by subject
 	cmd.Flags().StringVar(&in.File, "config", "", "configuration file (or "+config.FileVariable+"); see docs/reference/configuration.md")
-	for _, k := range config.Keys() {
+	for _, k := range config.KeysWith(in.Custom) {
 		if in.Proxy {
 			var used bool
 			k, used = k.ForProxy()
@@ -113,7 +113,7 @@ func addFlagsOf(cmd *cobra.Command, base config.Input) (load func() (*config.Con
 // deprecated reports whether a key is accepted only so that old configurations still start.
 func deprecated(k setting.Key) bool { return strings.HasPrefix(k.Usage, "deprecated") }
 
-func newConfig() *cobra.Command {
+func newConfig(custom setting.Custom) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Show or check the configuration", Args: subcommandArgs, RunE: help}
 	show := &cobra.Command{
 		Use:   "show",
@@ -123,7 +123,7 @@ variable, a line of the file, or the default. Secrets are not printed.`,
 		Example: `  ringcache config show
   RINGCACHE_MAX_MEMORY=1gb ringcache config show --config ring.yaml -o json`,
 	}
-	load := addConfigFlags(show)
+	load := addConfigFlags(show, custom)
 	output := addOutput(show)
 	show.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := load()
@@ -146,7 +146,7 @@ All faults are reported at once with line and column; the exit code is then 2.`,
 		Example: `  ringcache config check ring.yaml`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := config.Load(config.Input{File: args[0], Environ: secretsOf(os.Environ())})
+			c, err := config.Load(config.Input{File: args[0], Environ: secretsOf(os.Environ()), Custom: custom})
 			if err != nil {
 				return err
 			}

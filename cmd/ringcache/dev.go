@@ -175,7 +175,7 @@ func devAddr(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Ito
 // devNodes is the running cluster. Whatever drives traffic against it needs no
 // more than addrs.
 type devNodes struct {
-	nodes    []*ringcache.Node
+	nodes    []*node.Instance
 	addrs    []string
 	parts    []node.Parts
 	ticket   string // logs in to every console, while this process runs
@@ -194,7 +194,7 @@ func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger)
 		return c, err
 	}
 	c.nodes, c.addrs = append(c.nodes, first), append(c.addrs, first.Addr())
-	nodes, errs := make([]*ringcache.Node, o.nodes), make([]error, o.nodes)
+	nodes, errs := make([]*node.Instance, o.nodes), make([]error, o.nodes)
 	var wg sync.WaitGroup
 	for i := 1; i < o.nodes; i++ {
 		wg.Go(func() { // ends with Open or ctx
@@ -213,11 +213,12 @@ func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger)
 }
 
 // open starts a node with an admin listener, on that port if it is free.
-func (c *devNodes) open(ctx context.Context, o ringcache.Options, parts *node.Parts, port int) (*ringcache.Node, error) {
-	n, err := open(node.WithParts(ctx, parts), o)
+func (c *devNodes) open(ctx context.Context, o ringcache.Options, parts *node.Parts, port int) (*node.Instance, error) {
+	n, err := open(ctx, o, node.InstanceOptions{})
 	if n == nil {
 		return nil, err
 	}
+	*parts = n.Parts()
 	ops, err := adminhttp.Start(adminhttp.Options{Addr: devAddr(port), Logger: o.Logger})
 	if err != nil {
 		ops, err = adminhttp.Start(adminhttp.Options{Addr: devAddr(0), Logger: o.Logger})

@@ -40,9 +40,13 @@ const exitCodes = `Exit codes: 0 stopped cleanly, 1 failed while running, 2 wron
 configuration, 3 could not start (port taken, no seed answered, refused by the
 cluster), 128 + signal on a second signal.`
 
-func main() { os.Exit(run()) }
+func main() { os.Exit(run(setting.Custom{})) }
 
-func run() int {
+func run(custom setting.Custom) int {
+	if err := custom.Validate(); err != nil {
+		fmt.Fprintln(os.Stderr, "ringcache:", err)
+		return exitUsage
+	}
 	if len(os.Args) > 0 && filepath.Base(os.Args[0]) == entrypoint.Name {
 		fmt.Fprintln(os.Stderr, "ringcache:", entrypoint.Run(os.Args[1:], os.Stderr))
 		return exitStart
@@ -50,7 +54,7 @@ func run() int {
 	ctx, stop := signals()
 	defer stop()
 	cobra.EnableCommandSorting = false // commands are added in the order of their use
-	root := newRoot()
+	root := newRootWith(custom)
 	root.SetOut(textOnly{w: os.Stdout})
 	root.SetErr(textOnly{w: os.Stderr})
 	root.SetContext(ctx)
@@ -124,7 +128,10 @@ func twoSignals(ch <-chan os.Signal, patient *atomic.Bool, first func(), second 
 	second(code)
 }
 
-func newRoot() *cobra.Command {
+// newRoot is the command line of the stock program. Any other has the same commands and flags.
+func newRoot() *cobra.Command { return newRootWith(setting.Custom{}) }
+
+func newRootWith(custom setting.Custom) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "ringcache",
 		Short: "A distributed in-memory cache that speaks the Redis Cluster protocol",
@@ -152,7 +159,7 @@ protocol, so every Redis Cluster client is a client of it.`,
 		}
 		return usage(fmt.Errorf("%w; %s", err, flagHint(cmd, err)))
 	})
-	for _, group := range commands() {
+	for _, group := range commands(custom) {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title + ":"})
 		for _, cmd := range group.commands {
 			cmd.GroupID = group.title
@@ -223,11 +230,11 @@ type commandGroup struct {
 const aboutGroup = "Settings and help"
 
 // commands is the list of subcommands; each has its own file.
-func commands() []commandGroup {
+func commands(custom setting.Custom) []commandGroup {
 	return []commandGroup{
 		{"Run", []*cobra.Command{
 			newDev(),
-			newServe(),
+			newServe(custom),
 			newProxy(),
 		}},
 		{"Watch and diagnose", []*cobra.Command{
@@ -249,14 +256,14 @@ func commands() []commandGroup {
 			newDelete(),
 		}},
 		{aboutGroup, []*cobra.Command{
-			newConfig(),
+			newConfig(custom),
 			newVersion(),
 		}},
 		{"Laboratory: loads, faults and models, not for production", []*cobra.Command{
 			newBench(),
-			newReplay(),
+			newReplay(custom),
 			newDrill(),
-			newPlacement(),
+			newPlacement(custom),
 		}},
 	}
 }

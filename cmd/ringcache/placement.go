@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-func newPlacement() *cobra.Command {
+func newPlacement(custom setting.Custom) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "placement",
 		Short: "Measure how evenly slots are placed and how many move",
@@ -34,13 +35,21 @@ bound and beside "hash modulo number of nodes". Equal options give equal figures
 	cmd.Flags().IntVar(&o.Tokens, "tokens", ring.DefaultTokens, "virtual nodes per node")
 	cmd.Flags().IntVar(&o.Sets, "sets", 100, "sets of node IDs per cluster size")
 	cmd.Flags().Uint64Var(&o.Seed, "seed", 1, "seed of the node IDs")
-	cmd.Flags().StringSliceVar(&o.Placements, "placements", nil, "placements to compare (default modulo, ring-unbounded, ring)")
+	cmd.Flags().StringSliceVar(&o.Placements, "placements", nil, "placements to compare (default modulo, ring-unbounded, ring and the program's own)")
+	cmd.Flags().StringSliceVar(&o.Zones, "zones", nil, "zones that the nodes get in turn, for a custom placement that looks at them")
 	output := addOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		for name, value := range map[string]int{"tokens": o.Tokens, "sets": o.Sets} {
 			if value < 1 {
 				return usage(fmt.Errorf("--%s %d: must be at least 1", name, value))
 			}
+		}
+		for _, name := range custom.PlacementNames() {
+			strategy, err := custom.Placement(name)
+			if err != nil {
+				return usage(fmt.Errorf("placement: %w", err))
+			}
+			o.Own = append(o.Own, setting.OwnPlacement(strategy))
 		}
 		if err := o.Validate(); err != nil {
 			return err

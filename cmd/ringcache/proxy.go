@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/inplace"
 	"github.com/ringcache/ringcache/internal/gateway/cutover"
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
+	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/footprint"
 	"github.com/ringcache/ringcache/internal/node/ledger"
 	"github.com/ringcache/ringcache/internal/node/setting"
@@ -244,7 +245,7 @@ func holdBeside(c *config.Config, node *ringcache.Options) (forProxy *config.Con
 }
 
 // proxyBeside starts the proxy of proxy-addr, if there is one. stop drains it.
-func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Ledger,
+func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *node.Instance, limit valueLimit, room server.Ledger,
 	guard server.KeyGuard, ops *adminhttp.Server, self *inplace.Process) (p *proxy.Proxy, stop func(), err error) {
 	if c.Proxy.Addr == "" {
 		return nil, func() {}, nil

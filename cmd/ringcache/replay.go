@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 	"github.com/ringcache/ringcache/internal/node/setting"
 )
@@ -27,6 +29,7 @@ type replayFlags struct {
 	access                  accessFlags
 	timeout                 time.Duration
 	modulo                  bool
+	policies                []string
 }
 
 // replayReport is the output of `ringcache replay -o json`.
@@ -41,10 +44,19 @@ type replayReport struct {
 
 type replayRun struct {
 	Routing string           `json:"routing"`
+	Policy  string           `json:"policy,omitempty"` // only with --policy
 	Phases  []workload.Phase `json:"phases"`
 }
 
-func newReplay() *cobra.Command {
+func (r *replayRun) title() string {
+	if r.Policy == "" {
+		return r.Routing
+	}
+
+	return r.Routing + ", " + r.Policy
+}
+
+func newReplay(custom setting.Custom) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay",
 		Short: "Replay an access trace against real nodes, with a join and a kill",
@@ -54,7 +66,7 @@ of their own and every request crosses a socket. On the way a node can join and
 another be killed (SIGKILL); the trace pauses until all slots are served again, so
 that the figures show what the change costs in hits, and "settled" tells how long
 it took. Beside it the same trace runs over as many separate caches with routing
-by hash modulo N.
+by hash modulo N. With --policy, it runs once for each eviction policy instead.
 
   hits        share of the requests that the cache answered; an error is a miss
   first, worst hit ratio of the first and of the worst bin of a phase
@@ -66,6 +78,7 @@ Formats: arc (text "start count ignored number"), int64be, int32be, ids (a numbe
 per line), oracle (libCacheSim oracleGeneral); gzip, xz and zstd are decompressed.`,
 		Example: `  ringcache replay --trace oltp.gz --capacity 4000 --join-at 0.5 --kill-at 0.75
   ringcache replay --trace web07.trace.xz --capacity 1mb --join-at 0.5 -o json
+  ringcache replay --trace oltp.gz --capacity 4000 --policy s3fifo,lru,lfu
   ringcache replay --trace oltp.gz --seeds 127.0.0.1:7001`,
 		Args: cobra.NoArgs,
 	}
@@ -85,11 +98,15 @@ per line), oracle (libCacheSim oracleGeneral); gzip, xz and zstd are decompresse
 	flags.IntVar(&f.o.ValueSize, "value-size", 64, "value size in bytes if the trace has no sizes")
 	flags.Float64Var(&f.o.Rate, "rate", 0, "requests per second (0: as fast as the cache answers)")
 	flags.DurationVar(&f.timeout, "timeout", 250*time.Millisecond, "total deadline of one call")
-	flags.BoolVar(&f.modulo, "modulo", true, "also run the trace with hash modulo N routing")
+	flags.BoolVar(&f.modulo, "modulo", true, "also run the trace with hash modulo N routing; with --policy only if this is given")
+	flags.StringSliceVar(&f.policies, "policy", nil, "eviction policies to compare, each in a run of its own")
 	output := addOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := f.validate(); err != nil {
+		if err := errors.Join(f.validate(), f.checkPolicies(custom)); err != nil {
 			return usage(err)
+		}
+		if len(f.policies) > 0 && !flags.Changed("modulo") {
+			f.modulo = false
 		}
 		report, err := f.run(cmd)
 		if err != nil {
@@ -115,6 +132,22 @@ func (f *replayFlags) validate() error {
 	return errors.Join(bad...)
 }
 
+// checkPolicies reads the names as the nodes will, and leaves their usual spellings.
+func (f *replayFlags) checkPolicies(custom setting.Custom) error {
+	var bad workload.Faults
+	bad.If(len(f.policies) > 0 && len(f.seeds) > 0, "--policy needs nodes that the replay starts itself; leave out --seeds")
+
+	keys := config.KeysWith(custom)
+	policy := keys[slices.IndexFunc(keys, func(k setting.Key) bool { return k.Name == "policy" })]
+	for i, name := range f.policies {
+		usual, err := policy.Set(name)
+		bad.If(err != nil, "--policy: %v", err)
+		f.policies[i] = usual
+	}
+
+	return errors.Join(bad...)
+}
+
 func (f *replayFlags) run(cmd *cobra.Command) (*replayReport, error) {
 	ctx := cmd.Context()
 	f.o.Trace = workload.OpenTrace(f.trace, f.format)
@@ -137,27 +170,44 @@ func (f *replayFlags) run(cmd *cobra.Command) (*replayReport, error) {
 			return nil, err
 		}
 		defer c.Close()
-		return report, f.replay(cmd, report, strings.Join(f.seeds, ","), workload.NewSDKCache(c), nil)
+		return report, f.replay(cmd, report, replayRun{Routing: strings.Join(f.seeds, ",")}, workload.NewSDKCache(c), nil)
 	}
 	o, err := f.processes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	report.Nodes, report.Capacity = f.nodes, f.capacity
-	if err := f.overProcesses(cmd, report, "ring-cache", o); err != nil || !f.modulo {
+	if err := f.overPolicies(cmd, report, "ring-cache", o); err != nil || !f.modulo {
 		return report, err
 	}
 	o.Modulo = true
-	return report, f.overProcesses(cmd, report, "hash % N", o)
+	return report, f.overPolicies(cmd, report, "hash % N", o)
 }
 
-func (f *replayFlags) overProcesses(cmd *cobra.Command, report *replayReport, routing string, o workload.ProcessOptions) error {
+// overPolicies makes a run for each of --policy, or one with the default.
+func (f *replayFlags) overPolicies(cmd *cobra.Command, report *replayReport, routing string, o workload.ProcessOptions) error {
+	if len(f.policies) == 0 {
+		return f.overProcesses(cmd, report, replayRun{Routing: routing}, o)
+	}
+
+	for _, policy := range f.policies {
+		with := o
+		with.Args = slices.Concat(o.Args, []string{"--policy", policy})
+		if err := f.overProcesses(cmd, report, replayRun{Routing: routing, Policy: policy}, with); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+func (f *replayFlags) overProcesses(cmd *cobra.Command, report *replayReport, run replayRun, o workload.ProcessOptions) error {
 	fleet, err := workload.StartProcesses(cmd.Context(), o)
 	if err != nil {
 		return err
 	}
 	defer fleet.Close()
-	return f.replay(cmd, report, routing, fleet, fleet)
+	return f.replay(cmd, report, run, fleet, fleet)
 }
 
 // processes turns the capacity into the arguments of the nodes.
@@ -187,8 +237,8 @@ func (f *replayFlags) processes(ctx context.Context) (workload.ProcessOptions, e
 	return o, nil
 }
 
-func (f *replayFlags) replay(cmd *cobra.Command, report *replayReport, routing string, cache workload.Cache, fleet workload.Fleet) error {
-	bar := newProgress(cmd.ErrOrStderr(), "replaying over "+routing, "requests")
+func (f *replayFlags) replay(cmd *cobra.Command, report *replayReport, run replayRun, cache workload.Cache, fleet workload.Fleet) error {
+	bar := newProgress(cmd.ErrOrStderr(), "replaying over "+run.title(), "requests")
 	f.o.Requests, f.o.Cache, f.o.Fleet = report.Requests, cache, fleet
 	f.o.Progress = func(done, total int64, phase string, hits float64) {
 		bar.noun = fmt.Sprintf("requests, %s, hit ratio %.1f%%", phase, 100*hits)
@@ -197,9 +247,10 @@ func (f *replayFlags) replay(cmd *cobra.Command, report *replayReport, routing s
 	phases, err := workload.Replay(cmd.Context(), f.o)
 	bar.clear()
 	if err != nil {
-		return fmt.Errorf("over %s: %w", routing, err)
+		return fmt.Errorf("over %s: %w", run.title(), err)
 	}
-	report.Runs = append(report.Runs, replayRun{routing, phases})
+	run.Phases = phases
+	report.Runs = append(report.Runs, run)
 	return nil
 }
 
@@ -215,7 +266,7 @@ func replayTable(w io.Writer, r *replayReport) {
 			if p.Settle > 0 {
 				settled = p.Settle.Round(10 * time.Millisecond).String()
 			}
-			fmt.Fprintf(w, "%s\t%s\t%d\t%.2f%%\t%.2f%%\t%.2f%%\t%d\t%d\t%s\t%s\t%s\t%d\t%.2f\n", run.Routing, p.Name, p.Requests,
+			fmt.Fprintf(w, "%s\t%s\t%d\t%.2f%%\t%.2f%%\t%.2f%%\t%d\t%d\t%s\t%s\t%s\t%d\t%.2f\n", run.title(), p.Name, p.Requests,
 				100*p.HitRatio, 100*p.FirstBin, 100*p.WorstBin, p.OriginLoads, p.Errors, settled,
 				p.P50.Round(time.Microsecond), p.P99.Round(time.Microsecond), len(p.Nodes), load)
 		}
@@ -224,7 +275,7 @@ func replayTable(w io.Writer, r *replayReport) {
 	for _, run := range r.Runs {
 		for _, p := range run.Phases {
 			for _, n := range p.Nodes {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%.1f%% of the reads\tideal %.1f%%\n", run.Routing, p.Name, n.Node, 100*n.Share, 100*n.Ideal)
+				fmt.Fprintf(w, "%s\t%s\t%s\t%.1f%% of the reads\tideal %.1f%%\n", run.title(), p.Name, n.Node, 100*n.Share, 100*n.Ideal)
 			}
 		}
 	}

@@ -27,11 +27,11 @@ import (
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/adminhttp"
-	"github.com/ringcache/ringcache/internal/transport/server"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/lua"
 )
 
-func newServe() *cobra.Command {
+func newServe(custom setting.Custom) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve [FILE]",
 		Short: "Run a node",
@@ -60,7 +60,7 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
   ringcache serve --addr 127.0.0.1:7002 --seeds 127.0.0.1:7001
   RINGCACHE_CLUSTER_SECRET=... ringcache serve --profile production --config ring.yaml --addr 10.0.0.1:7001`,
 	}
-	load := addConfigFlags(cmd)
+	load := addConfigFlags(cmd, custom)
 	checkRestart := cmd.Flags().Bool(inplace.CheckFlag, false, "answer the node that is about to execute this binary")
 	cmd.Flags().Lookup(inplace.CheckFlag).Hidden = true
 	cmd.PreRun = queueOutput
@@ -154,16 +154,13 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	defer removerOf(c.UnixSocket)()
 	defer claimSnapshotDir(ctx, c, &o)()
 	defer writePID(c)()
-	ctx = server.WithListeners(ctx, listeners)
-	ctx = node.WithStandIn(ctx, c.StandIn())
 	report := reportStart(o.Logger)
-	ctx = node.WithSeedWatch(ctx, report.noteSeeds)
-	var parts node.Parts
-	node, err := open(node.WithParts(node.WithProgram(ctx, self), &parts), o)
+	node, err := open(ctx, o, node.InstanceOptions{Listeners: listeners, Program: self, StandIn: c.StandIn(), SeedWatch: report.noteSeeds})
 	report.end()
 	if err != nil || node == nil {
 		return err
 	}
+	parts := node.Parts()
 	confinement.Beside(parts.Node.GarbageRoom)
 	defer sendAlerts(parts.Node.Collector(), parts.Node, c)()
 	beside, stopProxy, err := proxyBeside(ctx, out, holdBeside(c, &o), node, parts.Node, parts.Node.Ledger(), parts.Node.BuiltInProxy(), ops, self)
@@ -185,7 +182,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	self.Started(serving)
 	notifyReady(o.Logger)
 	fmt.Fprintf(out, servingLine+"%s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
-		node.Addr(), node.ID(), o.ClusterName, joinedBy(o), setting.FormatSize(o.MaxMemory), o.Policy)
+		node.Addr(), parts.Node.ID(), o.ClusterName, joinedBy(o), setting.FormatSize(o.MaxMemory), o.Policy)
 	if c.HasRedisName() {
 		sayReadyAsRedis(out, c)
 	}
@@ -245,17 +242,17 @@ func confineGarbage() *footprint.Confinement {
 
 // probed is a node as /readyz sees it: rolling restarts go by that, so it waits for
 // the copies too.
-type probed struct{ *ringcache.Node }
+type probed struct{ *node.Instance }
 
 func (p probed) Ready() error {
-	if err := p.Node.Ready(); err != nil {
+	if err := p.Instance.Ready(); err != nil {
 		return err
 	}
-	return p.Replicated()
+	return p.Node().Replicated()
 }
 
 // hangUp answers SIGHUP.
-func hangUp(node *ringcache.Node, o ringcache.Options) {
+func hangUp(node *node.Instance, o ringcache.Options) {
 	switch err := node.ReloadTLS(); {
 	case o.TLSCert == "":
 		o.Logger.Info("SIGHUP is ignored: there are no TLS files to read again")
@@ -341,12 +338,19 @@ func limitRuntime(o ringcache.Options, environ string, set func(int64) int64) {
 	}
 }
 
-// open is ringcache.Open, with scripts, that a signal can end: nil, nil then.
-func open(ctx context.Context, o ringcache.Options) (*ringcache.Node, error) {
+// open starts a node with scripts, in the surroundings that the server gives it. A signal can end that: nil, nil then.
+func open(ctx context.Context, o ringcache.Options, around node.InstanceOptions) (*node.Instance, error) {
 	if o.Scripts == nil {
 		o.Scripts = lua.New(o.Logger)
 	}
-	node, err := ringcache.OpenContext(ctx, o)
+	if o.Eviction != nil {
+		around.PolicyName = o.Policy
+		o.Policy = engine.PolicyCustom
+	}
+	around.Values = setting.Values(o)
+	around.Release = buildVersion().Version
+
+	node, err := node.OpenInstance(ctx, around)
 	if errors.Is(err, context.Canceled) {
 		return nil, nil
 	}
@@ -354,7 +358,7 @@ func open(ctx context.Context, o ringcache.Options) (*ringcache.Node, error) {
 }
 
 // shutdown drains a node, which also closes it.
-func shutdown(node *ringcache.Node, drain time.Duration) error {
+func shutdown(node *node.Instance, drain time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), drain+ringcache.SessionTimeout)
 	defer cancel()
 	err := node.Drain(ctx)

@@ -36,7 +36,7 @@ func (n wiring) openHistory() service.Service {
 	n.collector = collector.New(n.ctx, collector.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: h.memberLister(), Sample: h.sampler(), Changes: n.control.OwnChanges, Record: n.Record, SparedBound: n.sparedBound,
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
-		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, AfterCrash: n.afterCrash(),
+		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
 		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare})
 
 	return h

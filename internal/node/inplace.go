@@ -54,22 +54,6 @@ type Running struct {
 	Secrets []string          // see peer.Secrets.Ring
 }
 
-type programKey struct{}
-
-// WithProgram returns a context that gives ringcache.OpenContext the Options.Program.
-func WithProgram(ctx context.Context, p Program) context.Context {
-	return context.WithValue(ctx, programKey{}, p)
-}
-
-// UseProgram applies what WithProgram and WithStandIn have given, if anything.
-func (o *Options) UseProgram(ctx context.Context) {
-	o.StandIn, _ = ctx.Value(standInKey{}).(StandIn)
-	o.Program, _ = ctx.Value(programKey{}).(Program)
-	if o.Program != nil {
-		o.Inherited = o.Program.Inherited()
-	}
-}
-
 // inPlace is the state of RING RESTART.
 type inPlace struct {
 	n         *Node

@@ -145,6 +145,8 @@ type Options struct {
 	Inherited *Inherited
 	// StandIn is zero unless the node is configured in Redis's words.
 	StandIn StandIn
+	// SeedWatch may be nil.
+	SeedWatch SeedWatch
 }
 
 // complete applies the defaults and passes the settings on to engine and membership.

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"context"
-
 	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -16,17 +14,7 @@ type Parts struct {
 	Deleter Deleter
 }
 
-type partsKey struct{}
-
-// WithParts returns a context that makes ringcache.OpenContext fill p in. This keeps the
-// parts out of the public API.
-func WithParts(ctx context.Context, p *Parts) context.Context {
-	return context.WithValue(ctx, partsKey{}, p)
-}
-
-// ShareParts fills in what WithParts has asked for, if anything.
-func (n *Node) ShareParts(ctx context.Context, srv *server.Server) {
-	if p, ok := ctx.Value(partsKey{}).(*Parts); ok {
-		*p = Parts{n, srv.Local(), n.control, srv, n.deleter}
-	}
+// PartsWith returns the parts of a node that has a server in front of it.
+func (n *Node) PartsWith(srv *server.Server) Parts {
+	return Parts{n, srv.Local(), n.control, srv, n.deleter}
 }

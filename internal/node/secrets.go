@@ -26,20 +26,13 @@ func (n *Node) knownMembers() []membership.Peer {
 // answered with an error, which waiting seldom mends.
 type SeedWatch func(why error, rejected bool)
 
-type seedWatchKey struct{}
-
-// WithSeedWatch returns a context that makes ringcache.OpenContext call watch.
-func WithSeedWatch(ctx context.Context, watch SeedWatch) context.Context {
-	return context.WithValue(ctx, seedWatchKey{}, watch)
-}
-
 // askSeeds is one round over the seeds. After it the node knows which secret the cluster uses.
 func (n *Node) askSeeds(ctx context.Context) (int, error) {
 	defer n.secrets.Decided()
 
 	reached, err := n.membership().Join(ctx)
-	if watch, ok := ctx.Value(seedWatchKey{}).(SeedWatch); ok && err != nil {
-		watch(err, membership.Rejected(err))
+	if n.o.SeedWatch != nil && err != nil {
+		n.o.SeedWatch(err, membership.Rejected(err))
 	}
 
 	return reached, err

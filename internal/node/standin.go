@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"log/slog"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -21,13 +20,6 @@ type StandIn struct {
 	Params map[string]string
 	// Disabled are the commands that rename-command has removed.
 	Disabled []command.ID
-}
-
-type standInKey struct{}
-
-// WithStandIn returns a context that gives ringcache.OpenContext the Options.StandIn.
-func WithStandIn(ctx context.Context, s StandIn) context.Context {
-	return context.WithValue(ctx, standInKey{}, s)
 }
 
 // WarnOfNoDir says that a node goes without its default directory. Entries that an earlier process has

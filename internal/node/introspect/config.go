@@ -41,9 +41,10 @@ type config struct {
 func (s *Service) params() map[string]param {
 	c, rec, eng, notifier, moves := &s.config, s.rec, s.o.Engine, s.o.Notifier, s.o.Transfer
 	limit := func() int64 { return eng.Stats().MaxBytes }
-	policy := fallible("policy", eng.Policy, parsePolicy, eng.SetPolicy)
+	parseAnyPolicy := func(v string) (string, error) { return parsePolicy(v, eng.CustomPolicy()) }
+	policy := fallible("policy", eng.Policy, parseAnyPolicy, eng.SetPolicy)
 	policy.get = func() string { return redisPolicyName(eng.Policy()) }
-	ownPolicy := fallible("policy", eng.Policy, parsePolicy, eng.SetPolicy)
+	ownPolicy := fallible("policy", eng.Policy, parseAnyPolicy, eng.SetPolicy)
 	sample := func() int64 { return int64(s.o.Detector.Sample()) }
 	warmRate := func() int64 {
 		keys, _ := moves.Rates()

@@ -200,11 +200,14 @@ func redisPolicyName(name string) string {
 	return "allkeys-lru"
 }
 
-// parsePolicy finds the policy that is meant, by its own name or Redis's.
-func parsePolicy(v string) (string, error) {
+// parsePolicy finds the policy that is meant, by its own name or Redis's. custom names the program's own, if any.
+func parsePolicy(v, custom string) (string, error) {
 	v = strings.ToLower(v)
 	var names []string
 	all := engine.Policies()
+	if custom != "" {
+		all = append(all, custom)
+	}
 	for _, own := range all {
 		redis := policyName(own)
 		if slices.Contains(all, redis) {

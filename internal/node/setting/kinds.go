@@ -162,9 +162,9 @@ func oneOf(p *string, choices ...string) Kind {
 		}}
 }
 
-// evictionPolicy is one of the engine's policies, also by Redis's name.
-func evictionPolicy(p *string) Kind {
-	k := oneOf(p, engine.Policies()...)
+// evictionPolicy is one of the engine's policies, also by Redis's name, or of the program's own.
+func evictionPolicy(p *string, custom []string) Kind {
+	k := oneOf(p, append(engine.Policies(), custom...)...)
 	set, check := k.set, k.check
 	k.set = func(s string) (string, error) { return set(engine.OwnPolicyName(strings.ToLower(s))) }
 	k.check = func(strict bool) error { return check(strict && engine.OwnPolicyName(*p) == *p) }

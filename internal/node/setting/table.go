@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/exec"
+	"github.com/ringcache/ringcache/placement"
 )
 
 // Limits that the root package exports.
@@ -60,7 +61,7 @@ type Values struct {
 	Placement  string
 	Tokens     int
 	Bound      float64
-	PlaceSlots ring.Placement
+	PlaceSlots placement.Strategy
 
 	MaxMemory     int64
 	WholeProcess  bool
@@ -138,6 +139,8 @@ type Process struct {
 
 	Proxy Proxy
 
+	Custom Custom // further choices of policy and placement
+
 	Memory func() (Memory, error) // what a percentage in max-memory refers to
 }
 
@@ -155,7 +158,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("Cluster", clusterKeys(v, p)),
 		group("Joining and leaving", joinKeys(v)),
 		group("Memory", memoryKeys(v, p)),
-		group("Placement", placementKeys(v)),
+		group("Placement", placementKeys(v, p)),
 		group("Clients", clientKeys(v)),
 		group("Hot keys", hotKeyKeys(v)),
 		group("Stampedes", stampedeKeys(v)),
@@ -260,7 +263,7 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "after a stop of all nodes, reads and renewals that miss a key of a class get RCSTARTING until every node is back, for at most this long after the first began to serve; with 0 they miss, which ends sessions"},
 		{Name: "return-within", Default: "0", Example: "15m", Kind: duration(&v.ReturnWithin, 0, MaxReturnWithin), UnlessSame: "some nodes give up sooner than others on a node that saves, which costs keys",
 			Usage: "how long a node may take to save and load its warm file; the others wait so long before they evict for replicas of its cold keys, by default two minutes, and its file stays usable, by default for ten; crashes keep those defaults"},
-		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy), serverDefault: true, UnlessSame: evictsByNode,
+		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy, p.Custom.PolicyNames()), serverDefault: true, UnlessSame: evictsByNode,
 			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows the older setting classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
 		{Name: "key-classes", Example: "sessions high session:* cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses), UnlessSame: followsOwnRules,
 			Usage: "keys that are not evicted under any policy, and keep their replicas if after-crash is keep, within a quota on each node; semicolons separate classes, which apply beside those of ringcache classes set; see docs/reference/eviction.md"},
@@ -271,10 +274,10 @@ func memoryKeys(v *Values, p *Process) []Key {
 	}
 }
 
-func placementKeys(v *Values) []Key {
+func placementKeys(v *Values, p *Process) []Key {
 	byMemory := func() { v.Weight = min(float64(v.MaxMemory)/(1<<30), topology.MaxWeight) }
 	return []Key{
-		{Name: "placement", Default: "ring", Example: "ring", Kind: oneOf(&v.Placement, ring.Names()...), UnlessSame: cannotJoin,
+		{Name: "placement", Default: "ring", Example: "ring", Kind: oneOf(&v.Placement, append(ring.Names(), p.Custom.PlacementNames()...)...), UnlessSame: cannotJoin,
 			Usage: "how slots are assigned to nodes"},
 		{Name: "tokens", Default: "160", Example: "160", Kind: count(&v.Tokens, 1, ring.MaxTokens), UnlessSame: cannotJoin,
 			Usage: "virtual nodes per unit of weight"},

@@ -42,6 +42,8 @@ type Options struct {
 	NoSystemd         bool         // as in diagnose.State
 	Now               func() int64 // Unix ms
 	SparedBound       func() int64 // see diagnose.Status; may be nil
+	// CustomNames returns those of the node's eviction policy and placement, or "" for a built-in one. It may be nil.
+	CustomNames func() (policy, placement string)
 	// Members lists the members by ID, without figures. The list is never modified.
 	Members func() []diagnose.Member
 	// Sample reads the node's figures. Counts are totals, which may be reset.

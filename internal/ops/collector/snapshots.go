@@ -63,6 +63,9 @@ func (s *Service) status() diagnose.Status {
 	st := diagnose.Status{Changes: s.o.Changes(), StartedMS: s.started, Version: s.o.Version, AfterCrash: s.o.AfterCrash}
 	st.Replicas = new(s.o.Replicas)
 	st.ReplicaMemory = s.o.ReplicaMemory
+	if s.o.CustomNames != nil {
+		st.Policy, st.Placement = s.o.CustomNames()
+	}
 	if s.o.Fading != nil {
 		st.Fading = s.o.Fading()
 	}

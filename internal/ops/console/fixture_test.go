@@ -9,8 +9,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -24,13 +24,13 @@ type site struct {
 }
 
 func newSite(t *testing.T) site {
-	var parts node.Parts
-	n, err := ringcache.OpenContext(node.WithParts(t.Context(), &parts), ringcache.Options{Addr: "127.0.0.1:0", MaxMemory: 16 << 20,
+	n, err := node.OpenInstance(t.Context(), node.InstanceOptions{Values: setting.Values{Addr: "127.0.0.1:0", MaxMemory: 16 << 20,
 		Logger: slog.New(slog.DiscardHandler),
-		Users:  []string{"op on >op-pw " + Operator, "viewer on >viewer-pw " + Viewer, "app on >app-pw ~* +get", "team on >team-pw " + Viewer + " resetkeys ~team:*"}})
+		Users:  []string{"op on >op-pw " + Operator, "viewer on >viewer-pw " + Viewer, "app on >app-pw ~* +get", "team on >team-pw " + Viewer + " resetkeys ~team:*"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
+	parts := n.Parts()
 	s := site{t: t, Console: New(parts.Local, Options{Cluster: "shop", Secret: "0123456789abcdef", Addr: n.Addr(), Hosts: []string{"cache.example"},
 		Deleter: parts.Deleter, Bound: netip.MustParseAddr("192.0.2.77"),
 		Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.8/32")}, ClusterReport: parts.Node.Collector().ClusterReport, OnLogin: func(string, netip.Addr) {}})}

@@ -125,6 +125,10 @@ type Status struct {
 	Version    string `json:"version,omitempty"`
 	AfterCrash string `json:"after_crash,omitempty"`
 
+	// Both are empty unless they are the program's own.
+	Policy    string `json:"policy,omitempty"`
+	Placement string `json:"placement,omitempty"`
+
 	// Both are missing up to release 31a23990.
 	Replicas      *int    `json:"replicas,omitempty"`
 	ReplicaMemory float64 `json:"replica_memory,omitempty"` // a fraction; 0 where it does not apply

@@ -159,6 +159,8 @@ func (s *draft) findMembers(today []Member) {
 func (s *draft) readStatus() {
 	for _, m := range s.all {
 		m.Version = m.status.Version
+		m.Policy = m.status.Policy
+		m.Placement = m.status.Placement
 		m.UptimeS = 0
 		if m.status.StartedMS != 0 && !m.Old {
 			m.UptimeS = max((s.AtMS-m.status.StartedMS+m.clock.Offset)/second, 1)

@@ -130,6 +130,10 @@ type Member struct {
 	Version  string `json:"version,omitempty"`  // of ring-cache, if it has told
 	UptimeS  int64  `json:"uptime_s,omitempty"` // of its process, if it has told and still answers
 	Answered bool   `json:"-"`                  // the latest question for its rows
+
+	// See Status for these.
+	Policy    string `json:"policy,omitempty"`
+	Placement string `json:"placement,omitempty"`
 }
 
 // Figures are those of the latest row. Counts are per second. In a total, times and pressures

@@ -131,7 +131,7 @@ var ringSubs = []*Command{
 		Summary: "Lets slots belong to a node, whatever the ring says.", Complexity: linear("number of slots")},
 	{ID: RingPins, Usage: "PINS", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary: "Returns the pins.", Complexity: linear("number of pins")},
-	{ID: RingPlan, Usage: "PLAN change=(ADD add=([COUNT count:int] [WEIGHT weight:double] [ADDR addr]...) " +
+	{ID: RingPlan, Usage: "PLAN change=(ADD add=([COUNT count:int] [WEIGHT weight:double] [ZONE zone] [ADDR addr]...) " +
 		"| REMOVE node... | WEIGHT weight=(node weight:double)... | PIN pin=(slots node) | UNPIN slots)",
 		Flags: ringFlags, Tips: []string{outputVaries},
 		Summary:    "Returns what adding, removing or weighting nodes, or pinning slots, would move, before anything does.",

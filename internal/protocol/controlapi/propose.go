@@ -34,7 +34,7 @@ type Proposal struct {
 	curves     []NodeCurve
 }
 
-// Propose makes the View that a change gives: ADD [COUNT n] [WEIGHT w] [ADDR
+// Propose makes the View that a change gives: ADD [COUNT n] [WEIGHT w] [ZONE z] [ADDR
 // host:port ...], REMOVE node [node ...], WEIGHT node w [node w ...].
 func (pl Planner) Propose(args []string) (*Proposal, error) {
 	v := pl.View
@@ -74,7 +74,7 @@ func (pl Planner) Propose(args []string) (*Proposal, error) {
 			p.change += fmt.Sprintf(" %s %g", m.Addr(), weight)
 		}
 	default:
-		return nil, errors.New("syntax error: PLAN ADD [COUNT n] [WEIGHT w] [ADDR host:port ...] | REMOVE node [node ...] | WEIGHT node w [node w ...] | PIN slots node | UNPIN slots")
+		return nil, errors.New("syntax error: PLAN ADD [COUNT n] [WEIGHT w] [ZONE z] [ADDR host:port ...] | REMOVE node [node ...] | WEIGHT node w [node w ...] | PIN slots node | UNPIN slots")
 	}
 	if err != nil {
 		return nil, err
@@ -87,6 +87,7 @@ func (pl Planner) Propose(args []string) (*Proposal, error) {
 // without a data directory, so that the plan is exact; others get one of their own.
 func (pl Planner) planAdd(p *Proposal, members []topology.Member, args []string) ([]topology.Member, error) {
 	count, weight := 0, 1.0
+	zone := ""
 	var addrs []string
 	for i := 0; i < len(args); i++ {
 		word := strings.ToUpper(args[i])
@@ -106,6 +107,8 @@ func (pl Planner) planAdd(p *Proposal, members []topology.Member, args []string)
 			if weight, err = ParseWeight(args[i]); err != nil {
 				return nil, err
 			}
+		case "ZONE":
+			zone = args[i] // the View checks it
 		case "ADDR":
 			addrs = append(addrs, args[i])
 		default:
@@ -119,7 +122,7 @@ func (pl Planner) planAdd(p *Proposal, members []topology.Member, args []string)
 	p.exact = len(addrs) == count
 	p.change = fmt.Sprintf("add %d of weight %g", count, weight)
 	for i := range count {
-		m := topology.Member{State: topology.Active, Weight: weight, Host: "new-" + strconv.Itoa(i+1), Boot: 1, Sequence: 1,
+		m := topology.Member{State: topology.Active, Weight: weight, Zone: zone, Host: "new-" + strconv.Itoa(i+1), Boot: 1, Sequence: 1,
 			ID: topology.NodeID(sha1.Sum(fmt.Appendf(nil, "%s\x00planned\x00%d", pl.Cluster, i)))}
 		if i < len(addrs) {
 			host, port, err := net.SplitHostPort(addrs[i])

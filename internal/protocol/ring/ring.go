@@ -16,14 +16,13 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/placement"
 )
 
 const (
 	// Slots is the number of slots of a cluster, as in Redis Cluster.
-	Slots = placement.Slots
+	Slots = 16384
 	// NoOwner stands in a Table for a slot that belongs to nobody.
-	NoOwner = placement.NoOwner
+	NoOwner = 0xFFFF
 	// MaxNodes is the greatest number of nodes that a Table can name.
 	MaxNodes = NoOwner
 	// DefaultTokens is the number of tokens of a node of weight 1.
@@ -36,12 +35,28 @@ const (
 	MaxWeight = 100
 )
 
-// These types are public, so that programs can bring their own placement.
-type (
-	Node      = placement.Node
-	Table     = placement.Table
-	Placement = placement.Strategy
-)
+// Placement decides the owner of every slot. Package placement has its rules, and the public forms of these types.
+type Placement interface {
+	Name() string
+	Place(nodes []Node, t *Table)
+}
+
+// Node is a candidate owner. Only a program's own placement looks at the zone.
+type Node struct {
+	ID     string
+	Weight float64
+	Zone   string
+}
+
+// Table holds the owner of every slot, as an index into the nodes or NoOwner.
+type Table [Slots]uint16
+
+// Clear sets every slot to NoOwner.
+func (t *Table) Clear() {
+	for i := range t {
+		t[i] = NoOwner
+	}
+}
 
 // Range is a run of slots. Both ends are included.
 type Range struct{ First, Last uint16 }
@@ -121,7 +136,7 @@ func New(name string, p Params) (Placement, error) {
 	case NameContiguous:
 		place = contiguous{}
 	default:
-		fault = errors.Join(unknownPlacement(name), fault)
+		fault = errors.Join(unknownPlacement(name, Names()), fault)
 	}
 	if fault != nil {
 		return nil, fmt.Errorf("%w: %w", errs.ErrConfig, fault)
@@ -129,8 +144,8 @@ func New(name string, p Params) (Placement, error) {
 	return place, nil
 }
 
-func unknownPlacement(name string) error {
-	return fmt.Errorf("placement %q is unknown, choose one of %s", name, strings.Join(Names(), ", "))
+func unknownPlacement(name string, known []string) error {
+	return fmt.Errorf("placement %q is unknown, choose one of %s", name, strings.Join(known, ", "))
 }
 
 // Pin gives one slot to one node, whatever the placement says.

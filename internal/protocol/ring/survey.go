@@ -25,8 +25,11 @@ type SurveyOptions struct {
 	Tokens     int      // as Params.Tokens
 	Bound      float64  // as Params.Bound
 	Placements []string // empty means modulo, ring-unbounded, ring
+	Zones      []string // that the nodes get in turn; empty means none
 	Sets       int      // sets of IDs per node count, up to MaxSurveySets; 0 means 100
 	Seed       uint64   // of the node IDs; 0 means 1
+	// Own are a program's placements, which Placements may name too. They join the default list.
+	Own []Placement
 	// Progress, if set, is called after every set of node IDs, on the
 	// caller's goroutine, with the sets done so far and those to do in all.
 	Progress func(done, total int)
@@ -65,10 +68,30 @@ func (o SurveyOptions) withDefaults() SurveyOptions {
 	}
 	if len(o.Placements) == 0 {
 		o.Placements = []string{NameModulo, NameUnbounded, NameRing}
+		o.Placements = append(o.Placements, o.ownNames()...)
 	}
 	o.Sets = cmp.Or(o.Sets, 100)
 	o.Seed = cmp.Or(o.Seed, 1)
 	return o
+}
+
+func (o SurveyOptions) ownNames() (names []string) {
+	for _, p := range o.Own {
+		names = append(names, p.Name())
+	}
+
+	return names
+}
+
+// placement needs options that are valid.
+func (o SurveyOptions) placement(name string) Placement {
+	if i := slices.Index(o.ownNames(), name); i >= 0 {
+		return o.Own[i]
+	}
+
+	p, _ := New(name, Params{Tokens: o.Tokens, Bound: o.Bound})
+
+	return p
 }
 
 // Validate returns all faults of the options, wrapped in errs.ErrConfig.
@@ -87,8 +110,8 @@ func (o SurveyOptions) Validate() error {
 		faults = append(faults, fault)
 	}
 	for _, name := range o.Placements {
-		if !slices.Contains(Names(), name) {
-			faults = append(faults, unknownPlacement(name))
+		if known := append(Names(), o.ownNames()...); !slices.Contains(known, name) {
+			faults = append(faults, unknownPlacement(name, known))
 		}
 	}
 	if len(faults) == 0 {
@@ -110,10 +133,9 @@ func Survey(o SurveyOptions) []SurveyRow {
 		sums := make([]SurveyRow, len(o.Placements))
 		random := rand.New(rand.NewPCG(o.Seed, uint64(n)))
 		for set := range o.Sets {
-			sample := newSample(random, n)
+			sample := newSample(random, n, o.Zones)
 			for k, name := range o.Placements {
-				p, _ := New(name, Params{Tokens: o.Tokens, Bound: o.Bound}) // validated above
-				sample.measure(p, &sums[k])
+				sample.measure(o.placement(name), &sums[k])
 			}
 			if o.Progress != nil {
 				o.Progress(i*o.Sets+set+1, len(o.Nodes)*o.Sets)
@@ -137,10 +159,13 @@ type sample struct {
 	scratch [3]Table
 }
 
-func newSample(random *rand.Rand, n int) *sample {
+func newSample(random *rand.Rand, n int, zones []string) *sample {
 	joined := make([]Node, n+1)
 	for i := range joined {
 		joined[i] = Node{ID: randomID(random), Weight: 1}
+		if len(zones) > 0 {
+			joined[i].Zone = zones[i%len(zones)]
+		}
 	}
 	slices.SortFunc(joined, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	k := random.IntN(n + 1)
@@ -169,8 +194,8 @@ func (s *sample) measure(p Placement, sum *SurveyRow) {
 
 	var moved, survivors, movedByLeave int
 	for slot, i := range now {
-		owner := s.nodes[i].ID
-		if next := s.joined[joined[slot]].ID; next != owner {
+		owner := idAt(s.nodes, i)
+		if next := idAt(s.joined, joined[slot]); next != owner {
 			moved++
 			if next != s.joiner {
 				survivors++
@@ -185,6 +210,15 @@ func (s *sample) measure(p Placement, sum *SurveyRow) {
 	sum.MovedBetweenSurvivors += float64(survivors) / ideal
 	sum.MovedJoinShare += float64(moved) / Slots
 	sum.MovedLeaveOverIdeal += float64(movedByLeave) / (Slots / float64(len(s.nodes)))
+}
+
+// idAt returns "" for NoOwner, which a program's own placement may leave.
+func idAt(nodes []Node, owner uint16) string {
+	if owner == NoOwner {
+		return ""
+	}
+
+	return nodes[owner].ID
 }
 
 func (r *SurveyRow) average(sets int) {

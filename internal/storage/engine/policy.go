@@ -217,7 +217,23 @@ func OwnPolicyName(name string) string {
 }
 
 // Policy returns the name of the eviction policy.
-func (e *Engine) Policy() string { return e.policy.Load().name }
+func (e *Engine) Policy() string {
+	p := e.policy.Load()
+	if p.custom {
+		return e.customName
+	}
+
+	return p.name
+}
+
+// CustomPolicy returns the name of Options.Custom, whether or not it is in force; "" if there is none.
+func (e *Engine) CustomPolicy() string {
+	if e.classes == nil || e.classes.custom == nil {
+		return ""
+	}
+
+	return e.customName
+}
 
 // Evicts reports whether the policy evicts any key.
 func (e *Engine) Evicts() bool { return e.policy.Load().evicts }
@@ -226,7 +242,10 @@ func (e *Engine) Evicts() bool { return e.policy.Load().evicts }
 // stay.
 func (e *Engine) SetPolicy(name string) error {
 	p := policyNamed(name)
-	if p == nil || p.custom && (e.classes == nil || e.classes.custom == nil) {
+	if name == e.customName {
+		p = policyNamed(PolicyCustom)
+	}
+	if p == nil || (p.custom && e.CustomPolicy() == "") {
 		return fmt.Errorf("engine: policy is %q, must be one of %q: %w", name, Policies(), errs.ErrConfig)
 	}
 	e.limitMu.Lock()

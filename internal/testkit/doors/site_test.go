@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/adminhttp"
 	"github.com/ringcache/ringcache/internal/ops/console"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -56,7 +56,7 @@ func check(t *testing.T, err error) {
 // site is a node with all its listeners, and the hidden key in every place that remembers keys.
 type site struct {
 	t     *testing.T
-	node  *ringcache.Node
+	node  *node.Instance
 	parts node.Parts
 	root  *conn
 }
@@ -64,9 +64,10 @@ type site struct {
 func newSite(t *testing.T) *site {
 	s := &site{t: t}
 	var err error
-	s.node, err = ringcache.OpenContext(node.WithParts(t.Context(), &s.parts), ringcache.Options{Addr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0",
-		MaxMemory: 16 << 20, MaxValue: 4 << 10, Users: users, Scripts: lua.New(quiet), Logger: quiet})
+	s.node, err = node.OpenInstance(t.Context(), node.InstanceOptions{Values: setting.Values{Addr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0",
+		MaxMemory: 16 << 20, MaxValue: 4 << 10, Users: users, Scripts: lua.New(quiet), Logger: quiet}})
 	check(t, err)
+	s.parts = s.node.Parts()
 	t.Cleanup(func() { s.node.Close() })
 	s.root = dial(t, s.node.Addr(), "root")
 	t.Cleanup(func() { s.root.Close() })

@@ -4,9 +4,9 @@ package lint
 // imports only from its own entry and earlier ones. Inside an entry, Go's rule against cycles and
 // the Never of Limits are all there is. Paths are relative to the module; "" is the root package.
 var Order = []string{
-	"placement", "diagnostics", "eviction", "stats",
+	"diagnostics", "eviction", "stats",
 	"internal/lib",
-	"internal/protocol",
+	"internal/protocol", "placement",
 	"internal/storage", "lua", "local",
 	"internal/transport",
 	"internal/cluster",
@@ -43,8 +43,6 @@ const (
 
 // Limits stand in the sequence of Order. A package without a row imports no third-party module.
 var Limits = []Limit{
-	{Path: "placement", NoGo: true,
-		Why: "public types that the packages use as they are"},
 	{Path: "diagnostics", NoGo: true,
 		Why: "public types that the packages use as they are"},
 	{Path: "eviction", NoGo: true,
@@ -93,6 +91,9 @@ var Limits = []Limit{
 		Why: "placement is a pure function: two nodes that know the same members must compute the same owners"},
 	{Path: "internal/protocol/topology", Modules: []string{xxh3}, NoStd: []string{"net"}, NoGo: true,
 		Why: "a View is a value: everything that reads it must be free to keep it"},
+
+	{Path: "placement", NoGo: true,
+		Why: "a program's own rule needs plain values and pure functions, and nothing of a node"},
 
 	{Path: "internal/storage/collection", Modules: []string{xxh3}, NoStd: []string{"net", "context", "time"}, NoGo: true,
 		Never: []string{"internal/storage/engine"},

@@ -1,26 +1,6 @@
 package server
 
-import (
-	"context"
-	"net"
-)
-
-type listenersKey struct{}
-
-// WithListeners returns a context that makes ringcache.OpenContext serve sockets which the program
-// has opened. The first takes the place of Options.Addr.
-func WithListeners(ctx context.Context, all []net.Listener) context.Context {
-	return context.WithValue(ctx, listenersKey{}, all)
-}
-
-// ListenersOf returns what WithListeners has given, or nil.
-func ListenersOf(ctx context.Context) (first net.Listener, more []net.Listener) {
-	all, _ := ctx.Value(listenersKey{}).([]net.Listener)
-	if len(all) == 0 {
-		return nil, nil
-	}
-	return all[0], all[1:]
-}
+import "net"
 
 // startMore serves Options.MoreListeners. s.mu is held.
 func (s *Server) startMore() error {

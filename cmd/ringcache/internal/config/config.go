@@ -45,6 +45,8 @@ type Input struct {
 	Memory  *Memory  // what max-memory in per cent refers to; nil asks the machine
 	Proxy   bool     // it is for `ringcache proxy`; upstream without proxy-addr says so too
 
+	Custom setting.Custom // the program's own policies and placements
+
 	RedisFlags [][]string // Redis's flags, each as its name and its values
 	AsRedis    bool       // the program has Redis's name, so Redis's syntax and defaults apply
 
@@ -70,7 +72,12 @@ type Config struct {
 var keys = withFileKeys(Keys())
 
 // Keys returns the table of keys.
-func Keys() []setting.Key { return setting.Keys(new(setting.Values), new(setting.Process)) }
+func Keys() []setting.Key { return KeysWith(setting.Custom{}) }
+
+// KeysWith is Keys with a program's own choices.
+func KeysWith(custom setting.Custom) []setting.Key {
+	return setting.Keys(new(setting.Values), &setting.Process{Custom: custom})
+}
 
 // lookup returns the key of that name, or nil.
 func lookup(name string) *setting.Key {
@@ -117,12 +124,12 @@ type Entry struct {
 // Load reads the sources and returns a valid configuration, or Faults with
 // everything that is wrong with them.
 func Load(in Input) (*Config, error) {
-	c := &Config{input: in, Process: setting.Process{Memory: MachineMemory}}
+	c := &Config{input: in, Process: setting.Process{Memory: MachineMemory, Custom: in.Custom}}
 	if in.Memory != nil {
 		c.Memory = func() (Memory, error) { return *in.Memory, nil }
 	}
 	values := (*setting.Values)(&c.Options)
-	scratch := setting.Keys(new(setting.Values), &setting.Process{Memory: c.Memory})
+	scratch := setting.Keys(new(setting.Values), &setting.Process{Memory: c.Memory, Custom: in.Custom})
 	from, faults := gather(in)
 	faults = slices.Concat(faults, readSecrets(from.file), readSecrets(from.environ), readSecrets(from.flags))
 	all := from.all()
@@ -174,7 +181,7 @@ func Load(in Input) (*Config, error) {
 		c.Entries = append(c.Entries, Entry{key.Name, shown, last.from})
 	}
 	c.Options.Profile = "" // it has been applied, and Open would take a stated 0 for a gap to fill
-	for _, x := range append(c.openDiscovery(), setting.Conflicts(values, &c.Process)...) {
+	for _, x := range slices.Concat(c.openDiscovery(), in.Custom.Construct(values), setting.Conflicts(values, &c.Process)) {
 		if !slices.ContainsFunc(x.Keys, func(k string) bool { return invalid[k] }) {
 			var do []string
 			for _, k := range x.Keys {

@@ -65,17 +65,28 @@ func Answer(in io.Reader, out io.Writer, c *config.Config, version string) error
 
 func (q *question) checkFixed(c *config.Config) error {
 	var changes []string
+	advice := bySignal
 	for _, key := range fixedKeys() {
 		was, known := q.Settings[key]
 		if now := valueOf(c, key); known && now != was {
 			changes = append(changes, fmt.Sprintf("%s has changed from %q to %q", key, was, now))
+			advice = adviceFor(key, advice)
 		}
 	}
 
 	if len(changes) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s: undo that, or %s", strings.Join(changes, ", "), bySignal)
+	return fmt.Errorf("%s: undo that, or %s", strings.Join(changes, ", "), advice)
+}
+
+// adviceFor replaces the advice so far if a node with another value of the key could not join its members again.
+func adviceFor(key, soFar string) string {
+	if key == "placement" || key == "tokens" || key == "cluster-name" {
+		return "stop all nodes and start them again, since nodes that differ in this form no cluster"
+	}
+
+	return soFar
 }
 
 // checkSecrets fails if the node and its members would not accept each other any more.
@@ -115,7 +126,7 @@ func checkProxyLogin(c *config.Config, users *acl.Users) error {
 
 // cautions lists what a restart with this configuration would lose.
 func (q *question) cautions(c *config.Config, users *acl.Users) (all []string) {
-	for _, key := range config.Keys() {
+	for _, key := range config.KeysWith(c.Custom) {
 		value, changed := q.Changed[key.Name]
 		if !changed {
 			continue

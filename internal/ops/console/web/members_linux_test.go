@@ -113,7 +113,7 @@ func startMember(t *testing.T, r *roster, owner bool) (parts node.Parts) {
 	srv, err := server.New(server.Options{Listener: ln, Handler: n, Logger: log, Loops: 1, IO: server.IOEpoll})
 	check(t, err)
 	n.Attach(srv)
-	n.ShareParts(node.WithParts(t.Context(), &parts), srv)
+	parts = n.PartsWith(srv)
 	check(t, srv.Start())
 	check(t, n.Start(t.Context()))
 	return parts

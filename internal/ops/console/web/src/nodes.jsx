@@ -68,6 +68,8 @@ function Node({ member: m }) {
           <Facts of={[
             ['ID', <Key name={m.id} />],
             m.version && [t('version'), m.version],
+            m.policy && [t('customPolicy'), m.policy],
+            m.placement && [t('customPlacement'), m.placement],
             m.uptime_s > 0 && [t('uptime'), uptime(m)],
             m.zone && [t('zone'), m.zone],
             [t('weight'), m.weight],

@@ -1,4 +1,4 @@
-package ringcache
+package node
 
 import (
 	"cmp"
@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
-// joinPatience is how long Open waits for the cluster under StartWhileDown.
+// joinPatience is how long OpenInstance waits for the cluster under StartWhileDown.
 const joinPatience = 2 * time.Second
 
-// joining is a start that may outlast Open. A nil one does not.
+// joining is a start that may outlast OpenInstance. A nil one does not.
 type joining struct {
 	ctx     context.Context // ends with Drain or Close
 	cancel  context.CancelFunc
@@ -21,7 +22,7 @@ type joining struct {
 	failed  atomic.Pointer[error]
 }
 
-func newJoining(o Options) *joining {
+func newJoining(o *setting.Values) *joining {
 	if !o.StartWhileDown {
 		return nil
 	}
@@ -33,7 +34,7 @@ func newJoining(o Options) *joining {
 }
 
 // join brings the node into its cluster, or leaves that to the background.
-func (r *Node) join(ctx context.Context, o Options) error {
+func (r *Instance) join(ctx context.Context) error {
 	j := r.joining
 	if j == nil {
 		return r.n.Start(ctx)
@@ -44,7 +45,7 @@ func (r *Node) join(ctx context.Context, o Options) error {
 		defer close(done)
 		if err := r.n.Start(j.ctx); err != nil && j.ctx.Err() == nil {
 			j.failed.Store(&err)
-			o.Logger.Error("this node cannot join, and will never own slots", "error", err)
+			r.n.o.Logger.Error("this node cannot join, and will never own slots", "error", err)
 		}
 	})
 	await.Within(ctx, joinPatience, done)

@@ -1,19 +1,24 @@
-package ringcache
+package node
 
 import (
 	"context"
 )
 
-// seeds joins the fixed seeds with those of the user's Discovery.
-type seeds struct {
+// Discovery is ringcache.Discovery.
+type Discovery = interface {
+	Seeds(context.Context) ([]string, error)
+}
+
+// allSeeds joins the fixed seeds with those of the user's Discovery.
+type allSeeds struct {
 	fixed []string
 	more  Discovery
 }
 
 // Source returns the discovery without the fixed seeds, which hide its failures.
-func (s seeds) Source() Discovery { return s.more }
+func (s allSeeds) Source() Discovery { return s.more }
 
-func (s seeds) Seeds(ctx context.Context) ([]string, error) {
+func (s allSeeds) Seeds(ctx context.Context) ([]string, error) {
 	all := append([]string(nil), s.fixed...)
 	if s.more == nil {
 		return all, nil

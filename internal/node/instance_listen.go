@@ -1,4 +1,4 @@
-package ringcache
+package node
 
 import (
 	"context"
@@ -8,15 +8,12 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/setting"
-	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// listen opens the data port, unless the program has done so.
-func (o Options) listen(ctx context.Context) (net.Listener, error) {
-	if ln, _ := server.ListenersOf(ctx); ln != nil {
-		return ln, nil
-	}
+// listen opens the data port.
+func (o *Options) listen() (net.Listener, error) {
 	ln, err := net.Listen("tcp", o.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w; stop what uses the port (ss -ltnp shows it) or choose another addr", o.Addr, err)
@@ -25,10 +22,10 @@ func (o Options) listen(ctx context.Context) (net.Listener, error) {
 }
 
 // advertised gives the host and port that clients and peers are told.
-func (o Options) advertised(ctx context.Context, ln net.Listener, seeds Discovery) (host string, port uint16, err error) {
+func (o *Options) advertised(ctx context.Context, ln net.Listener) (host string, port uint16, err error) {
 	lhost, lport, err := net.SplitHostPort(ln.Addr().String())
 	if err != nil {
-		return "", 0, fmt.Errorf("%w: listener address: %w", ErrConfig, err)
+		return "", 0, fmt.Errorf("%w: listener address: %w", errs.ErrConfig, err)
 	}
 	host = lhost
 	if h, _, err := net.SplitHostPort(o.Addr); err == nil && h != "" && net.ParseIP(h) == nil {
@@ -46,20 +43,20 @@ func (o Options) advertised(ctx context.Context, ln net.Listener, seeds Discover
 			ctx, cancel = context.WithTimeout(ctx, o.JoinTimeout)
 			defer cancel()
 		}
-		host = membership.OwnAddress(ctx, seeds, o.Logger)
+		host = membership.OwnAddress(ctx, o.Discovery, o.Logger)
 		if errors.Is(ctx.Err(), context.Canceled) {
 			return "", 0, ctx.Err()
 		}
 	}
 	n, err := strconv.ParseUint(lport, 10, 16)
 	if err != nil || n == 0 {
-		return "", 0, fmt.Errorf("%w: advertised port %q", ErrConfig, lport)
+		return "", 0, fmt.Errorf("%w: advertised port %q", errs.ErrConfig, lport)
 	}
 	return host, uint16(n), nil
 }
 
 // gossipBind gives the address for gossip.
-func (o Options) gossipBind(ln net.Listener) string {
+func (o *Options) gossipBind(ln net.Listener) string {
 	if o.GossipAddr != "" {
 		return setting.GossipBind(o.GossipAddr)
 	}
