@@ -253,8 +253,10 @@ var Limits = []Limit{
 		Never: []string{"internal/node", "internal/transport/server"},
 		Why:   "load comes from outside, over the wire, as a user's does"},
 
-	{Path: "cmd/ringcache", Modules: []string{cobra, pflag},
+	{Path: "cmd/ringcache", Modules: []string{cobra, pflag, "golang.org/x/term"},
 		Why: "the command line is thin: logic lives in packages"},
+	{Path: "cmd/ringcache/internal/entrypoint", Modules: []string{xSys},
+		Why: "only the start of a container changes its user, and passes root's secrets on"},
 	{Path: "cmd/ringcache/internal/inplace", Modules: []string{xSys},
 		Why: "only the binary replaces itself; an embedder links nothing that executes a program"},
 	{Path: "cmd/ringcache/internal/config", Modules: []string{goYAML},
