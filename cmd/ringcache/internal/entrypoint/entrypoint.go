@@ -1,7 +1,7 @@
-// Package entrypoint owns what the start script of Redis's image does, for an image without a shell: it
-// completes the command, gives the volume to Redis's user, and becomes that user.
+// Package entrypoint owns what the start script of Redis's image does: it completes the command, gives the
+// volume and the secrets to Redis's user, and becomes that user.
 //
-// It never runs beside a node: it ends by executing the command. Nothing else in the binary makes
+// It never runs beside a node: Run ends by executing the command. Nothing else in the binary makes
 // privileged system calls.
 package entrypoint
 
@@ -32,16 +32,24 @@ func Run(args []string, warnings io.Writer) error {
 	program, err := exec.LookPath(args[0])
 	if err != nil {
 		name, _, _ := strings.Cut(args[0], " ") // a password may follow
-		return fmt.Errorf("this image has no shell, and cannot run %q; give redis-server and each of its flags as words of the command", name)
+		return fmt.Errorf("this image has no program %q, only redis-server, redis-cli, ringcache, sh, cat and grep; give each flag as a word of the command", name)
 	}
 
 	// Many services drop capabilities, and Redis's image starts all the same.
 	if isServer && os.Getuid() == 0 && os.Getenv("SKIP_DROP_PRIVS") == "" {
+		secrets := openSecrets(args)
+
 		if err := giveAway(volume, redisUser); err != nil {
 			fmt.Fprintf(warnings, "ringcache: not all of %s was given to user %d: %v\n", volume, redisUser, err)
 		}
-		if err := become(redisUser); err != nil {
+		if err := become(redisUser, redisUser); err != nil {
 			fmt.Fprintf(warnings, "ringcache: the server runs as root, since it cannot become user %d: %v\n", redisUser, err)
+		}
+
+		for _, secret := range secrets {
+			if err := secret.passOn(); err != nil {
+				fmt.Fprintln(warnings, "ringcache:", err)
+			}
 		}
 	}
 

@@ -25,10 +25,11 @@ func TestCommandsOfRedisServices(t *testing.T) {
 	}
 }
 
-func TestMissingShellIsNamed(t *testing.T) {
+func TestMissingProgramIsNamedWithoutItsArguments(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 
-	if err := Run([]string{"sh", "-c", "redis-server"}, io.Discard); !strings.Contains(err.Error(), "no shell") {
+	err := Run([]string{"redis-sentinel --requirepass hunter2"}, io.Discard)
+	if !strings.Contains(err.Error(), `no program "redis-sentinel"`) || strings.Contains(err.Error(), "hunter2") {
 		t.Error(err)
 	}
 }
