@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/entrypoint"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -43,7 +45,7 @@ For the state of a whole cluster, use "ringcache cluster wait".`,
 		// The certificate need not name loopback, and nothing secret is sent.
 		access := accessFlags{insecure: a.TLS}
 		addrs := a.Addrs
-		_, err = access.ask(cmd, addrs, a, new(0), "PING")
+		_, err = access.ask(cmd, addrs, a, "PING")
 		if err != nil && !strings.Contains(err.Error(), "NOAUTH") && !strings.Contains(err.Error(), "NOPERM") {
 			return err
 		}
@@ -57,6 +59,12 @@ For the state of a whole cluster, use "ringcache cluster wait".`,
 // accessOfProcess finds out how to reach a server. It enters that one's directory, for relative paths.
 func accessOfProcess(pid int) (config.Access, error) {
 	dir := fmt.Sprintf("/proc/%d/", pid)
+
+	// Root in a container may not look into another user's process, but may become that user.
+	if _, err := os.Readlink(dir + "cwd"); errors.Is(err, fs.ErrPermission) && (os.Getuid() == 0) {
+		_ = entrypoint.BecomeOwnerOf(dir) // if not, the reads below say what to do
+	}
+
 	argv, argvErr := readStrings(dir + "cmdline")
 	environ, environErr := readStrings(dir + "environ")
 	if err := cmp.Or(argvErr, environErr, os.Chdir(dir+"cwd")); err != nil {
@@ -89,63 +97,8 @@ func readStrings(path string) ([]string, error) {
 	return strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00"), err
 }
 
-// newRedisCLI is enough of redis-cli for the health checks that were written for Redis's image.
-func newRedisCLI() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "redis-cli COMMAND...",
-		Short:   "Send one command, for health checks that were written for Redis",
-		Example: "  ringcache redis-cli -p 6379 ping",
-		Args:    cobra.MinimumNArgs(1),
-		Hidden:  true,
-	}
-	var a config.Access
-	flags := cmd.Flags()
-	flags.SetInterspersed(false)
-	host := flags.StringP("host", "h", "127.0.0.1", "host of the server")
-	port := flags.StringP("port", "p", "6379", "its port")
-	socket := flags.StringP("socket", "s", "", "its Unix socket")
-	uri := flags.StringP("uri", "u", "", "its URL")
-	db := flags.IntP("db", "n", 0, "number of the database")
-	password := flags.StringP("pass", "a", "", "password for AUTH (or REDISCLI_AUTH)")
-	flags.StringVar(&a.User, "user", "", "user name for AUTH")
-	flags.Bool("raw", false, "has no effect")
-	flags.Bool("no-auth-warning", false, "has no effect")
-	flags.Bool("help", false, "show this help") // cobra's own would take -h
-
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		addr := cmp.Or(*uri, net.JoinHostPort(*host, *port))
-		if *socket != "" {
-			addr = config.SocketScheme + *socket
-		}
-		a.Password = cmp.Or(*password, os.Getenv("REDISCLI_AUTH"))
-
-		reply, err := new(accessFlags).ask(cmd, []string{addr}, a, db, args...)
-		if err != nil && !strings.Contains(err.Error(), "NOAUTH") {
-			return err
-		}
-		if err != nil { // redis-cli ends with 0 here, and many checks without a password rely on that
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), err)
-			return err
-		}
-		printReply(cmd, reply)
-		return nil
-	}
-	return cmd
-}
-
-func printReply(cmd *cobra.Command, v resp.Value) {
-	switch v.Kind {
-	case resp.Array:
-		for _, element := range v.Elems {
-			printReply(cmd, element)
-		}
-	default:
-		fmt.Fprintln(cmd.OutOrStdout(), strings.ReplaceAll(v.Text(), "\r\n", "\n"))
-	}
-}
-
-// ask sends one command on a connection of its own. db is read after a URL has had its say.
-func (f *accessFlags) ask(cmd *cobra.Command, addrs []string, a config.Access, db *int, args ...string) (v resp.Value, err error) {
+// ask sends one command on a connection of its own.
+func (f *accessFlags) ask(cmd *cobra.Command, addrs []string, a config.Access, args ...string) (v resp.Value, err error) {
 	if err := f.useURL(&addrs, &a, cmd); err != nil {
 		return v, err
 	}
@@ -157,7 +110,7 @@ func (f *accessFlags) ask(cmd *cobra.Command, addrs []string, a config.Access, d
 
 	ctx, cancel := context.WithTimeout(cmd.Context(), healthWait)
 	defer cancel()
-	conn, err := respclient.Dial(ctx, addrs[0], respclient.Options{Dialer: dial, Username: f.user, Password: f.password, DB: *db, Proto: 2})
+	conn, err := respclient.Dial(ctx, addrs[0], respclient.Options{Dialer: dial, Username: f.user, Password: f.password, Proto: 2})
 	if err != nil {
 		return v, err
 	}
