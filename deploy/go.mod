@@ -5,7 +5,11 @@ go 1.26.0
 require (
 	github.com/google/rpmpack v0.7.1
 	github.com/ringcache/ringcache v0.0.0
+	github.com/spf13/pflag v1.0.9
 	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
+	golang.org/x/sys v0.50.0
+	golang.org/x/term v0.48.0
+	mvdan.cc/sh/v3 v3.15.0
 )
 
 require (
