@@ -10,6 +10,9 @@ RUN mkdir /names && for name in redis-server valkey-server redis-cli valkey-cli;
 FROM build AS redis-files
 RUN mkdir -p /tree/usr/local/bin /tree/etc && mkdir -m 1777 /tree/tmp && cp deploy/image/passwd deploy/image/group /tree/etc
 RUN for name in docker-entrypoint.sh ringcache redis-server valkey-server redis-cli valkey-cli; do ln -s ../../../ringcache /tree/usr/local/bin/$name; done
+RUN CGO_ENABLED=0 go build -C deploy -trimpath -ldflags='-s -w' -o /tree/bin/sh ./shell
+RUN for name in bash cat grep; do ln -s sh /tree/bin/$name; done
+RUN mkdir /tree/licenses && cp "$(go list -C deploy -m -f '{{.Dir}}' mvdan.cc/sh/v3)/LICENSE" /tree/licenses/sh
 
 # The tag that behaves as Redis's image: docker build --target redis
 FROM scratch AS redis
@@ -18,7 +21,7 @@ COPY --from=build /ringcache /ringcache
 COPY --from=redis-files /tree/ /
 COPY --from=build --chown=999:999 /data /data
 COPY LICENSE /licenses/LICENSE
-ENV PATH=/usr/local/bin AS_REDIS_IMAGE=1 RINGCLI_ADDR=127.0.0.1:6379
+ENV PATH=/usr/local/bin:/bin AS_REDIS_IMAGE=1 RINGCLI_ADDR=127.0.0.1:6379
 WORKDIR /data
 VOLUME /data
 EXPOSE 6379/tcp

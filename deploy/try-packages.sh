@@ -125,6 +125,7 @@ umoci raw unpack --image "$work/oci:redis" "$root"
 [ "$(stat -c %u "$root/data")" = 999 ]
 chown 0 "$root/data"
 mkdir "$root"/{dev,proc}
-serves_twice contained 999 /data --chdir /data --setenv PATH /usr/local/bin \
+serves_twice contained 999 /data --chdir /data --setenv PATH /usr/local/bin:/bin \
     docker-entrypoint.sh --bind 127.0.0.1 --port 7001 --admin 127.0.0.1:8500
-echo "ok  image for Redis's services: starts from flags alone, keeps its keys in /data"
+contained 999 /data /bin/sh -c '/bin/cat /licenses/sh | /bin/grep -q mvdan.cc/sh'
+echo "ok  image for Redis's services: starts from flags alone, keeps its keys in /data, has a shell"

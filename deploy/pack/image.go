@@ -18,6 +18,7 @@ const (
 
 	redisUser       = 999
 	redisImageNames = "docker-entrypoint.sh ringcache redis-server valkey-server redis-cli valkey-cli"
+	shellNames      = "bash cat grep" // beside sh
 )
 
 type object = map[string]any
@@ -69,13 +70,18 @@ func (r *release) redisImage(b binary) image {
 		file{path: "data/", mode: 0o755, owner: redisUser},
 		file{path: "tmp/", mode: 0o1777},
 		text("etc/passwd", read("deploy/image/passwd")),
-		text("etc/group", read("deploy/image/group")))
+		text("etc/group", read("deploy/image/group")),
+		text("licenses/sh", b.shellNotices),
+		program("bin/sh", b.shell))
+	for _, name := range strings.Fields(shellNames) {
+		files = append(files, file{path: "bin/" + name, mode: 0o777, link: "sh"})
+	}
 	for _, name := range strings.Fields(redisImageNames) {
 		files = append(files, file{path: "usr/local/bin/" + name, mode: 0o777, link: "../../../ringcache"})
 	}
 
 	return r.imageOf(b, r.version+"-redis", files, object{
-		"Env":          []string{"PATH=/usr/local/bin", "AS_REDIS_IMAGE=1", "RINGCLI_ADDR=127.0.0.1:6379"},
+		"Env":          []string{"PATH=/usr/local/bin:/bin", "AS_REDIS_IMAGE=1", "RINGCLI_ADDR=127.0.0.1:6379"},
 		"Entrypoint":   []string{"/usr/local/bin/docker-entrypoint.sh"},
 		"Cmd":          []string{"redis-server"},
 		"WorkingDir":   "/data",

@@ -99,7 +99,7 @@ func TestDockerfileMakesTheSameRedisImage(t *testing.T) {
 
 	stages, _, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch\n")
 	for _, part := range []string{"ENV " + strings.Join(c.Env, " "), "WORKDIR " + c.WorkingDir, "VOLUME " + c.WorkingDir,
-		"ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd)), redisImageNames, fmt.Sprint("--chown=", redisUser)} {
+		"ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd)), redisImageNames, shellNames, fmt.Sprint("--chown=", redisUser)} {
 		if !strings.Contains(stages, part) {
 			t.Errorf("the Dockerfile lacks %q", part)
 		}

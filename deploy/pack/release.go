@@ -28,6 +28,8 @@ type binary struct {
 	os, arch string
 	data     []byte
 	notices  []byte // the licences of the modules in it
+
+	shell, shellNotices []byte // of the tag -redis, so only for Linux
 }
 
 // semver leaves out build metadata, which image tags cannot hold.
@@ -93,7 +95,12 @@ func (r *release) build(platforms []string) {
 	for _, p := range platforms {
 		system, arch, _ := strings.Cut(p, "/")
 		paths[p] = r.compile(system, arch)
-		r.binaries = append(r.binaries, binary{system, arch, read(paths[p]), notices(system, arch)})
+		b := binary{os: system, arch: arch, data: read(paths[p]), notices: notices(system, arch, "ringcache", ".", "./cmd/ringcache")}
+		if system == "linux" {
+			b.shell = read(compileShell(arch))
+			b.shellNotices = notices(system, arch, "sh", "deploy", "./shell")
+		}
+		r.binaries = append(r.binaries, b)
 	}
 	native, ok := paths[runtime.GOOS+"/"+runtime.GOARCH]
 	if !ok {
@@ -115,6 +122,12 @@ func (r *release) compile(system, arch string) (path string) {
 	return path
 }
 
+func compileShell(arch string) (path string) {
+	path = filepath.Join("bin", "linux-"+arch, "sh")
+	goTool("linux", arch, "build", "-C", "deploy", "-o", filepath.Join("..", path), "-ldflags=-s -w", "./shell")
+	return path
+}
+
 // goTool runs go without the caller's settings that would change a binary.
 func goTool(system, arch string, args ...string) string {
 	cmd := exec.Command("go", args...)
@@ -125,10 +138,10 @@ func goTool(system, arch string, args ...string) string {
 }
 
 // notices collects the licences that must travel with a binary.
-func notices(system, arch string) (text []byte) {
-	modules := goTool(system, arch, "list", "-deps", "-f",
-		"{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}", "./cmd/ringcache")
-	text = []byte("ringcache contains these modules, and the Go standard library under the licence of golang.org/x/sys.\n" +
+func notices(system, arch, name, moduleDir, pkg string) (text []byte) {
+	modules := goTool(system, arch, "list", "-C", moduleDir, "-deps", "-f",
+		"{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}", pkg)
+	text = []byte(name + " contains these modules, and the Go standard library under the licence of golang.org/x/sys.\n" +
 		"`go mod download MODULE@VERSION` fetches their sources.\n")
 	legal := regexp.MustCompile(`(?i)^(licen[cs]e|notice|copying)`)
 	for _, line := range slices.Compact(slices.Sorted(strings.Lines(modules))) {
