@@ -7,7 +7,8 @@ import (
 	"regexp"
 )
 
-// The journal gives every line of a service the priority "info", unless the line begins with another.
+// The journal gives every line of a service one priority, unless the line begins with another. Go writes
+// a crash trace without any, so the units choose "err", and all other lines say what they are.
 
 // recordLevel finds the level of a record in either format. It follows the time, so no logged text can pass for it.
 var recordLevel = regexp.MustCompile(`^(?:time=\S+ level=|\{"time":"[^"]+","level":")([A-Z]+)`)
@@ -15,23 +16,26 @@ var recordLevel = regexp.MustCompile(`^(?:time=\S+ level=|\{"time":"[^"]+","leve
 // priorities are those of syslog, by the level of a record.
 var priorities = map[string]string{"DEBUG": "<7>", "INFO": "<6>", "WARN": "<4>", "ERROR": "<3>"}
 
-// withPriorities returns a server's standard error as the journal needs it, if it leads there. Children inherit
-// the variable, whatever their standard error is, so it names the stream.
-func withPriorities(stderr io.Writer) io.Writer {
-	f, isFile := unfiltered(stderr).(*os.File)
+// withPriorities returns an output of a server as the journal needs it, if it leads there. Children inherit
+// the variable, whatever their outputs are, so it names the stream. Text that is no record gets plainLevel.
+func withPriorities(output io.Writer, plainLevel string) io.Writer {
+	f, isFile := unfiltered(output).(*os.File)
 	stream := os.Getenv("JOURNAL_STREAM")
 	if !isFile || stream == "" || stream != deviceAndInode(f) {
-		return stderr
+		return output
 	}
 
-	return journal{stderr}
+	return journal{output, plainLevel}
 }
 
-// journal puts its priority before each line. A write is one record, or the error with which the process ends.
-type journal struct{ w io.Writer }
+// journal puts its priority before each line. A write is one record, or text without a level.
+type journal struct {
+	w          io.Writer
+	plainLevel string
+}
 
 func (j journal) Write(text []byte) (int, error) {
-	priority := priorities["ERROR"]
+	priority := priorities[j.plainLevel]
 	if level := recordLevel.FindSubmatch(text); level != nil {
 		priority = priorities[string(level[1])]
 	}

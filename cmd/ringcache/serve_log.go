@@ -14,8 +14,8 @@ import (
 // queueOutput is the PreRun of servers, which must go on if nobody reads what they print.
 func queueOutput(cmd *cobra.Command, _ []string) {
 	root := cmd.Root()
-	root.SetOut(logqueue.New(root.OutOrStdout()))
-	root.SetErr(logqueue.New(withPriorities(root.ErrOrStderr())))
+	root.SetOut(logqueue.New(withPriorities(root.OutOrStdout(), "INFO")))
+	root.SetErr(logqueue.New(withPriorities(root.ErrOrStderr(), "ERROR")))
 }
 
 // flushOutput comes before the end of the process.

@@ -121,7 +121,7 @@ func TestJournalShowedNoWarnings(t *testing.T) {
 
 			// A script that redirects the log still has the variable of its own stream.
 			t.Setenv("JOURNAL_STREAM", deviceAndInode(stderr)+yes(!isJournal, "0"))
-			w := withPriorities(textOnly{w: stderr})
+			w := withPriorities(textOnly{w: stderr}, "ERROR")
 			log := queuedLogger(w, -4, format)
 			log.Debug("a")
 			log.Info("b level=ERROR", "level", "ERROR")
@@ -137,6 +137,32 @@ func TestJournalShowedNoWarnings(t *testing.T) {
 			if want := yes(isJournal, "<7><6><4><3><3><3>"); got != want {
 				t.Errorf("%s, journal %v: %q, want %q", format, isJournal, got, want)
 			}
+		}
+	}
+}
+
+// The units give "err" to a line without a priority, for the sake of Go's crash trace.
+func TestOnlyACrashTraceLacksAPriority(t *testing.T) {
+	stream, err := os.Create(filepath.Join(t.TempDir(), "journal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Close()
+
+	cmd := command(t, []string{"JOURNAL_STREAM=" + deviceAndInode(stream)}, "serve", "--addr", devAddr(freePorts(t, 1)), "--max-memory", "16mb")
+	cmd.Stdout = stream
+	cmd.Stderr = stream
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+
+	until(t, "the node serves", func() bool { return strings.Contains(readAll(t, stream), servingLine) })
+	interrupt(t, cmd)
+
+	contains(t, readAll(t, stream), "<6>"+servingLine)
+	for line := range strings.Lines(readAll(t, stream)) {
+		if line[0] != '<' {
+			t.Errorf("this would count as an error: %s", line)
 		}
 	}
 }
