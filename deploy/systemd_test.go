@@ -182,7 +182,7 @@ func TestPackagesUnderSystemd(t *testing.T) {
 		s.frozenNode()
 		s.reboots()
 		s.fourthNode()
-		s.startLimit()
+		s.noStartLimit()
 	})
 
 	t.Run("upgrade", func(t *testing.T) { newSite(t, image, 3).upgrade(earlier, deb) })
@@ -243,6 +243,8 @@ func (s *site) crashes() {
 
 	for unit, m := range map[string]*machine{nodeUnit: s.machines[1], proxyUnit: app} {
 		m.run("journalctl -u "+unit, "SIGSEGV", "code=killed, status=6/ABRT")
+		m.run("journalctl -p err -u "+unit, "SIGSEGV", "goroutine ")
+		m.exits(1, "journalctl -p warning -o cat -u "+unit+" | grep '^ringcache: serving'")
 		m.run("cd /proc/"+m.property(unit, "MainPID")+"; grep 'core file size  *0  *0 ' limits; cat coredump_filter", "00000010")
 	}
 }
@@ -287,24 +289,25 @@ func (s *site) fourthNode() {
 	s.expect("its drain and reboot", 3)
 }
 
-// startLimit shortens only the pause between starts.
-func (s *site) startLimit() {
-	const moreThanTheLimit = 70
+// noStartLimit shortens only the pause between starts.
+func (s *site) noStartLimit() {
+	const many = 70
 
 	app := s.machines[0]
 	check(s.t, save(app.root+"/etc/systemd/system/ringcache-proxy.service.d/quick.conf", "[Service]\nRestartSec=10ms\n"))
 	app.run("systemctl daemon-reload")
-	for range moreThanTheLimit {
+	for range many {
 		app.crash(proxyUnit, "KILL")
 	}
 
 	app.run("sed -i s/a-password/wrong/ /etc/ringcache/proxy.env")
 	app.exits(1, "systemctl restart ringcache-proxy")
-	eventually(s.t, "systemd gives up", func() bool {
-		return strings.Contains(app.run("journalctl -u ringcache-proxy -n 5"), "repeated too quickly")
+	eventually(s.t, "systemd has tried many times", func() bool {
+		return strings.Count(app.run("journalctl -u ringcache-proxy -o cat"), "status=3/") > many
 	})
 
-	app.run("sed -i s/wrong/a-password/ /etc/ringcache/proxy.env; systemctl reset-failed; systemctl start ringcache-proxy")
+	app.run("sed -i s/wrong/a-password/ /etc/ringcache/proxy.env")
+	eventually(s.t, "the proxy starts by itself", func() bool { return app.property(proxyUnit, "SubState") == "running" })
 	s.expect("70 crashes of the proxy, and a wrong password", 3)
 }
 

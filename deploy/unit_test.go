@@ -195,3 +195,14 @@ func TestUnitsHidFailedStartsAndLeftCrashesDown(t *testing.T) {
 		}
 	}
 }
+
+func TestUnitsGaveUpOnALateAddressAndHidCrashTraces(t *testing.T) {
+	for _, unit := range []string{"linux/ringcache.service", "linux/ringcache-proxy.service"} {
+		general, service, _ := strings.Cut(read(t, unit), "[Service]")
+
+		// systemd ignores a key in the wrong section.
+		if !strings.Contains(general, "\nStartLimitIntervalSec=0\n") || !strings.Contains(service, "\nSyslogLevel=err\n") {
+			t.Errorf("%s needs StartLimitIntervalSec=0 in [Unit], and SyslogLevel=err in [Service]", unit)
+		}
+	}
+}
