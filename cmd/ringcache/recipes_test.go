@@ -194,6 +194,9 @@ func TestComposeServicesAreConfiguredValidly(t *testing.T) {
 			if err != nil || c.Options.Password == "" || c.Options.Single != (count == 1) {
 				t.Fatalf("%s of %s: %v", name, file, err)
 			}
+			if len(c.Overrides) > 0 {
+				t.Errorf("%s of %s starts with warnings: %q", name, file, c.Overrides)
+			}
 			if count > 1 {
 				wantProduction(t, name, argv[1], settingsOf(t, environ, argv...), placeKeys...)
 			}

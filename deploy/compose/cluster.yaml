@@ -15,10 +15,15 @@ name: ringcache-cluster
 
 x-node: &node
   build: ../..
-  configs: [{source: node, target: /ringcache.yaml}]
   environment:
-    RINGCACHE_CONFIG: /ringcache.yaml
-    # These replace what the file says of machines, and the log mentions each.
+    # The settings of ../production/ringcache.yaml, which explains them.
+    RINGCACHE_PROFILE: production
+    RINGCACHE_MAX_VALUE: 4mb
+    RINGCACHE_AWAIT_MEMBERS: 20s
+    RINGCACHE_ON_MESSAGE_GAP: close
+    RINGCACHE_PUBSUB_COUNTS: all
+    RINGCACHE_ADMIN: 127.0.0.1:8500 # console.yaml opens the console; Prometheus needs 0.0.0.0:8500
+    # Where and how the nodes run.
     RINGCACHE_ADDR: ":7001"
     RINGCACHE_PROXY_ADDR: ":6379"
     RINGCACHE_CLOSE_PORT_FIRST: "on" # a client that is refused tries the next address of the name "cache"
@@ -64,8 +69,6 @@ services:
     restart: unless-stopped
 
 configs:
-  node:
-    file: ../production/ringcache.yaml
   proxy:
     file: ../production/proxy.yaml
 

@@ -13,7 +13,8 @@ on-message-gap: close
 # PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
 pubsub-counts: all
 
-# /metrics and /readyz. A node on this machine has port 8500.
+# /metrics and /readyz, for this machine only. Prometheus on another one needs 0.0.0.0:8501.
+# A node on this machine has port 8500.
 admin: 127.0.0.1:8501
 
 # Run any transaction across slots, such as redis-py's pipeline(). It is then atomic only within each slot.

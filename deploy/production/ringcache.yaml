@@ -20,7 +20,7 @@ max-value: 4mb
 data-dir: /var/lib/ringcache
 # After a stop of all nodes, a session that may be at one which is not back gets an error instead of a miss, for so long.
 await-members: 20s
-# The console, /metrics and /readyz.
+# The console, /metrics and /readyz, for this machine only. Prometheus on another one needs 0.0.0.0:8500.
 admin: 127.0.0.1:8500
 
 # For a built-in proxy (proxy-addr): close subscribers that may have missed messages, so that they know.

@@ -14,6 +14,7 @@ docker() {
 page docs/start/containers.md
 terminal 'docker run'
 eventually prints NOAUTH redis-cli -p 7001 get b
+not_run 'export COMPOSE_FILE' 'there is no Compose; TestConsoleCouldNotBeOpenedUnderCompose tries what its files say'
 
 # There is no Kubernetes; make try-chart applies the manifest. This keeps what kubectl is given.
 kubectl() { if [ "$1" = apply ]; then cat; else echo "$*"; fi; }
