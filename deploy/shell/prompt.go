@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"syscall"
 
+	"mvdan.cc/sh/v3/interp"
 	"mvdan.cc/sh/v3/syntax"
 )
 
@@ -40,6 +43,11 @@ func (s *shell) promptUntilTypo() (isTypo bool, last error) {
 
 		for _, statement := range statements {
 			last = s.runTyped(statement)
+			if errors.Is(last, context.Canceled) { // the interpreter takes Ctrl-C for an exit
+				last = interp.ExitStatus(exitBySignal + syscall.SIGINT)
+				fmt.Fprintln(os.Stderr)
+				break
+			}
 			if s.runner.Exited() {
 				return false, last
 			}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -171,5 +172,30 @@ func TestServerBehindTheShellWasKilledBeforeItSaved(t *testing.T) {
 		if (string(saved) != want.String()) || (len(more) > 0) {
 			t.Errorf("%s: saved %q, %v, and printed %q; want %q", script, saved, err, more, want)
 		}
+	}
+}
+
+func TestCtrlCInALoopEndedThePrompt(t *testing.T) {
+	cmd := command(t, "-i")
+	keyboard, inErr := cmd.StdinPipe()
+	stdout, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+
+	screen := bufio.NewReader(stdout)
+	fmt.Fprintln(keyboard, "{ echo looping; while :; do :; done; }")
+	if line, err := screen.ReadString('\n'); line != "looping\n" {
+		t.Fatalf("%q, %v", line, err)
+	}
+
+	if err := cmd.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprintln(keyboard, "echo alive; exit")
+
+	rest, _ := io.ReadAll(screen) // what was read is compared
+	if err := cmd.Wait(); (err != nil) || (string(rest) != "alive\n") {
+		t.Errorf("%q, %v", rest, err)
 	}
 }
