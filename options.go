@@ -95,6 +95,9 @@ type Options struct {
 	// supports files, DNS, etcd and Consul. If it is also a Registrar, the node
 	// registers itself.
 	Discovery Discovery
+	// ExpectedMembers is how many nodes should run, as in "3", or "file:PATH" for a file with that number, which
+	// may change at any time. While there are fewer, a stopped node is warned of even if Discovery drops it.
+	ExpectedMembers string
 	// Scripts enables EVAL and its relatives. They are refused by default, so that a
 	// program without scripts links no interpreter.
 	Scripts Scripts

@@ -113,8 +113,10 @@ func rosterSource(d membership.Discovery) membership.Discovery {
 // followRoster records which absent members a discovery has dropped. It ends with the node.
 func (s *Service) followRoster(d membership.Discovery) {
 	r := roster{}
+	setting := expectedMembers{value: s.o.ExpectedMembers, log: s.o.Logger}
 
 	await.Every(s.ctx, rosterEvery, func() {
+		expected, known := setting.count()
 		absent := controlapi.AbsentOf(s.events.since(0, maxEvents), s.o.Now())
 		var members []string
 		for _, m := range s.node.View().Members() {
@@ -133,7 +135,12 @@ func (s *Service) followRoster(d membership.Discovery) {
 			return
 		}
 
-		dropped := r.dropped(listed, members, absent)
+		lacking := expected - len(members)
+		if !known {
+			lacking = len(absent)
+		}
+
+		dropped := r.dropped(listed, members, absent, lacking)
 		for _, a := range absent {
 			switch {
 			case dropped[a.ID] && !a.Unlisted && a.Ago() >= controlapi.ReturnWithin:
@@ -154,7 +161,7 @@ func (r roster) hasAll(addrs []string) bool {
 }
 
 // dropped takes a discovery's answer, and returns the IDs of the absent members that it no longer stands for.
-func (r roster) dropped(listed, members []string, absent []controlapi.Absent) map[string]bool {
+func (r roster) dropped(listed, members []string, absent []controlapi.Absent, lacking int) map[string]bool {
 	known := slices.Clone(members)
 	for _, a := range absent {
 		known = append(known, a.Addr)
@@ -171,7 +178,7 @@ func (r roster) dropped(listed, members []string, absent []controlapi.Absent) ma
 		}
 	}
 
-	successors := len(strangers)
+	successors := max(len(strangers), lacking)
 	dropped := map[string]bool{}
 	for _, a := range slices.Backward(absent) {
 		switch {

@@ -99,6 +99,8 @@ type Options struct {
 	Gone func() []controlapi.Gone
 	// Discovery is that of the node, or nil.
 	Discovery membership.Discovery
+	// ExpectedMembers is the setting expected-members.
+	ExpectedMembers string
 }
 
 // Service answers operators for one node.

@@ -36,6 +36,7 @@ type Values struct {
 	Discovery interface {
 		Seeds(context.Context) ([]string, error)
 	}
+	ExpectedMembers               string
 	Scripts                       exec.Scripts
 	JoinTimeout                   time.Duration
 	KeepJoining, StartWhileDown   bool
@@ -210,6 +211,8 @@ func clusterKeys(v *Values, p *Process) []Key {
 			Usage: "PEM file with the client certificate for etcd or Consul"},
 		{Name: "discovery-key", Example: "node-etcd-key.pem", Kind: text(&p.DiscoveryKey, maxText),
 			Usage: "PEM file with the private key for discovery-cert"},
+		{Name: "expected-members", Example: "3", Kind: expectedMembers(&v.ExpectedMembers), UnlessSame: "a node that expects fewer ends the warning about a stopped member for all",
+			Usage: "how many nodes should run, or file:PATH of a file with that number, which may change at any time; while there are fewer, a stopped node is warned of even if discovery drops it, as it does a pod that stays Pending"},
 		{Name: "cluster-name", Default: "ringcache", Example: "sessions", Kind: clusterName(&v.ClusterName), UnlessSame: cannotJoin,
 			Usage: "name of the cluster"},
 		{Name: "cluster-secret", Secret: true, Example: "a long random string", Kind: secret(&v.ClusterSecret, MinClusterSecret), UnlessSame: cannotJoin,

@@ -67,17 +67,13 @@ func (s *draft) missing(m *member) bool {
 	if m.Health != Out || s.forgotten(m) {
 		return false
 	}
-	// A discovery that checks health drops every crashed node, and the crash must still alert somebody.
-	if s.dismissed(m) && s.AtMS-m.exit.AtMS > recentFor {
-		return false
-	}
 	// A replacement has a new ID and often a new address, so deaths are counted against later joins.
 	vacant := 0
 	for _, o := range s.all {
 		switch {
 		case o.Addr == m.Addr && (o.present || o.exit.AtMS > m.exit.AtMS):
 			return false
-		case o.Health == Out && o.exit.AtMS <= m.exit.AtMS && o.exit.AtMS > m.exit.AtMS-outFor && (o == m || !s.dismissed(o)):
+		case o.Health == Out && o.exit.AtMS <= m.exit.AtMS && o.exit.AtMS > m.exit.AtMS-outFor && (o == m || !s.forgotten(o)):
 			vacant++
 		case o.present && o.entered >= m.exit.AtMS:
 			vacant--

@@ -42,15 +42,21 @@ type registry struct{ *listing }
 
 func (registry) Register(context.Context, string) error { return nil }
 
-// discovered runs a test on the nodes a, b and c.
-func discovered(t *testing.T, d interface {
+type seedSource = interface {
 	Seeds(context.Context) ([]string, error)
-}, test func(s watchedSim)) {
+}
+
+// discovered runs a test on the nodes a, b and c.
+func discovered(t *testing.T, d seedSource, test func(s watchedSim)) { expecting(t, "", d, test) }
+
+// expecting is discovered with a value for expected-members.
+func expecting(t *testing.T, members string, d seedSource, test func(s watchedSim)) {
 	simulate(t, func(t *testing.T, sim *Sim) {
 		s := watchedSim{Sim: sim, t: t}
 		s.Change = func(o *node.Options) {
 			o.Discovery = d
 			o.Discovers = true
+			o.ExpectedMembers = members
 		}
 		for _, name := range []string{"a", "b", "c"} {
 			s.Add(name)
@@ -116,7 +122,7 @@ func TestPodThatIsScheduledLateAndFailsStillWarns(t *testing.T) {
 	})
 }
 
-func TestCrashOfAnUnlistedNodeAlertsForAMinute(t *testing.T) {
+func TestAlertOfACrashResolvedItselfWhenDiscoveryDroppedTheNode(t *testing.T) {
 	pods := &listing{names: "a b c"}
 
 	discovered(t, pods, func(s watchedSim) {
@@ -127,8 +133,8 @@ func TestCrashOfAnUnlistedNodeAlertsForAMinute(t *testing.T) {
 
 		s.pass(50)
 		s.wantRule("at first", "out")
-		s.pass(20)
-		s.wantRule("later", "ok")
+		s.pass(120)
+		s.wantRule("later", "out")
 	})
 }
 
