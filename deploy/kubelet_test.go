@@ -146,6 +146,7 @@ func (k *kubelet) run(ctx context.Context, p pod, root, ip string) error {
 		if err := errors.Join(proc.Pause(ctx, 500*time.Millisecond), k.call("GET", path, "", &p)); err != nil {
 			return err
 		}
+		k.renewMembers(p, root)
 	}
 	return errors.Join(process.Term(ctx, time.Duration(p.Spec.TerminationGracePeriodSeconds)*time.Second),
 		k.call("DELETE", path+"?gracePeriodSeconds=0", "", nil))
@@ -199,6 +200,16 @@ func (k *kubelet) mount(p pod, root string) {
 			k.report(save(dirs[v.Name]+name, text))
 		}
 	}
+}
+
+// renewMembers gives a running pod the present number of members, as a kubelet renews the files of a ConfigMap.
+func (k *kubelet) renewMembers(p pod, root string) {
+	var files struct{ Data struct{ Members string } }
+	if k.call("GET", core+"configmaps/"+p.Spec.Volumes[0].ConfigMap.Name, "", &files) != nil {
+		return // an uninstall removes it before the pods
+	}
+
+	k.report(save(root+"/etc/ringcache/members", files.Data.Members))
 }
 
 // in returns the start of a command line that runs in a pod's network.

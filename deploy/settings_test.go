@@ -102,3 +102,29 @@ func TestChartHasTheProfileOnlyIfAsked(t *testing.T) {
 		}
 	}
 }
+
+func TestChartStatesItsMembersAndScalingRestartsNoPod(t *testing.T) {
+	needs(t, "helm")
+
+	podOf := func(set string) string {
+		_, pod, _ := strings.Cut(sh(t, "helm template x helm --set %s -s templates/statefulset.yaml", set), "\n  template:\n")
+		return pod
+	}
+	if podOf("replicaCount=3") != podOf("replicaCount=5") {
+		t.Error("the pods depend on replicaCount")
+	}
+	if files := sh(t, "helm template x helm --set replicaCount=5 -s templates/configmap.yaml"); !strings.Contains(files, `members: "5"`) {
+		t.Errorf("the number is not in\n%s", files)
+	}
+
+	for set, want := range map[string]bool{
+		"replicaCount=3":            true,
+		"expectMembers=null":        true, // as after --reuse-values
+		"expectMembers=false":       false,
+		"config.expected-members=2": false,
+	} {
+		if strings.Contains(podOf(set), "value: file:/etc/ringcache/members") != want {
+			t.Errorf("%s: the pods read the number: %v", set, !want)
+		}
+	}
+}

@@ -21,6 +21,14 @@ spec:
     - {name: proxy, port: 6379}
     - {name: memcached, port: 11211}
 ---
+# With this number, the nodes warn of a pod that stays Pending. Keep it equal to replicas; a change restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: ringcache
+data:
+  members: "3"
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -86,10 +94,16 @@ spec:
             - {name: RINGCACHE_ADVERTISE, value: "$(POD_IP)"}
             - name: RINGCACHE_DISCOVERY
               value: "dns:ringcache.$(NAMESPACE).svc.cluster.local:7001"
+            - {name: RINGCACHE_EXPECTED_MEMBERS, value: "file:/etc/ringcache/members"}
             - name: RINGCACHE_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: ringcache, key: secret}}
             - name: RINGCACHE_PASSWORD
               valueFrom: {secretKeyRef: {name: ringcache, key: password}}
+          volumeMounts:
+            - {name: members, mountPath: /etc/ringcache, readOnly: true}
+      volumes:
+        - name: members
+          configMap: {name: ringcache}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

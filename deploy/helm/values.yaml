@@ -5,6 +5,10 @@ profile: ""
 # The number of nodes.
 replicaCount: 3
 
+# Tells the nodes replicaCount, so that they warn of a pod that stays Pending. Turn it off if something else
+# scales the StatefulSet, or for an image that does not know the setting expected-members.
+expectMembers: true
+
 image:
   repository: ringcache
   tag: "" # the chart's version if empty; may end in @sha256:...

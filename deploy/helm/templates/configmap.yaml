@@ -4,5 +4,7 @@ metadata:
   name: {{ include "ringcache.name" . }}
   {{- include "ringcache.metadata" . | nindent 2 }}
 data:
+  # Running pods read this again. It is not in their checksum, so scaling restarts none of them.
+  members: {{ int .Values.replicaCount | quote }}
   ringcache.yaml: |
     {{- include "ringcache.config" . | nindent 4 }}

@@ -70,6 +70,11 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: secret}}
             - name: RINGCACHE_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: password}}
+            {{- if and (ne (toString .Values.expectMembers) "false") (kindIs "invalid" (index (.Values.config | default dict) "expected-members")) }}
+            # This is not in the file, which pods of an earlier release also get during an upgrade, and would refuse.
+            - name: RINGCACHE_EXPECTED_MEMBERS
+              value: file:/etc/ringcache/members
+            {{- end }}
             {{- with .Values.linkSecret }}
             {{- $_ := required "linkSecret needs tlsSecret: a link beyond loopback needs TLS" $.Values.tlsSecret }}
             - name: RINGCACHE_LINK_SECRET
