@@ -34,6 +34,7 @@ func (n wiring) openControl() service.Service {
 	o := control.Options{ID: n.id, Cluster: n.o.ClusterName, Shared: n.shared, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
 		Conns: n.conns.Lane(peer.Messages), Weight: n.weight.Weight, Inspector: n.inspector, OnEvent: h.keepEvent, Now: n.clock.Millis, Logger: n.log}
 	o.Members = n.asker
+	o.Absent = &n.absent
 	o.Bookings = n.memory.bookings
 	o.Settle = n.o.WindowSettle
 	if n.o.OnShutdown != nil {

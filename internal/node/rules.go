@@ -57,7 +57,7 @@ func (n wiring) openClasses() service.Service {
 func (n wiring) openQuotas() service.Service {
 	n.rules.quotas = quotas.New(n.ctx, quotas.Options{
 		ID: n.id, Cluster: n.o.ClusterName, DataDir: n.o.DataDir, Replicas: n.o.Replicas, Engine: n.eng, Members: n.asker,
-		Place: host{n.Node}.Place, LeftForGood: n.control.LeftForGood, Removed: n.control.Removed, Now: n.clock.Now, Logger: n.log,
+		Place: host{n.Node}.Place, Absent: &n.absent, Removed: n.control.Removed, Now: n.clock.Now, Logger: n.log,
 	})
 
 	return n.rules.quotas

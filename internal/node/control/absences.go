@@ -7,18 +7,20 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
 
 // SIGTERM does not tell a node whether it will be started again, so the cluster expects it back and warns.
-// An operator or a discovery can know better. Their word is an event: it ends warnings, and moves no slot or key.
+// An operator or a discovery can know better. Their word goes into the record of absent members, and moves no slot or key.
 
 // rosterEvery leaves a few looks between controlapi.ReturnWithin and the warning, which comes after a minute.
 const rosterEvery = controlapi.ReturnWithin / 4
@@ -62,8 +64,17 @@ func (s *Service) forgetAll(user, name string) error {
 
 // forget records the word about the former members of a name. Several may have had one address.
 func (s *Service) forget(user, name string) (knew bool) {
+	// A process that has started since the member went may know it only by its seat.
+	former := s.o.Gone()
+	_, absent := s.o.Absent.Read()
+	for _, e := range absent {
+		if e.IsVacant() && !slices.ContainsFunc(former, func(g controlapi.Gone) bool { return g.Node == e.ID }) {
+			former = append(former, controlapi.Gone{Node: e.ID, Addr: e.Addr})
+		}
+	}
+
 	var atAddr, withID []controlapi.Gone
-	for _, gone := range s.o.Gone() {
+	for _, gone := range former {
 		if gone.Addr == name {
 			atAddr = append(atAddr, gone)
 		} else if strings.HasPrefix(gone.Node, strings.ToLower(name)) {
@@ -79,14 +90,28 @@ func (s *Service) forget(user, name string) (knew bool) {
 		s.recordAbsence(event.New(event.Forgotten).By(user), gone.Node, gone.Addr)
 	}
 
+	s.node.Rebuild(false) // CLUSTER NODES and the replicas follow the record with each View
+
 	return len(meant) > 0
 }
 
 func (s *Service) recordAbsence(e event.Event, id, addr string) {
 	e.Node = id
 	e.Addr = addr
+	s.o.Absent.Note(e.Code, id)
 	s.record(nil, e)
 }
+
+// vacancies lists the members that this process has seen go within the last hour, and that nobody has replaced.
+func (s *Service) vacancies() absence.List {
+	_, all := s.o.Absent.Read()
+
+	return slices.DeleteFunc(slices.Clone(all), func(e absence.Entry) bool {
+		return !e.IsVacant() || e.Reason == absence.Unseen || s.ago(e) > absence.KeptFor
+	})
+}
+
+func (s *Service) ago(e absence.Entry) time.Duration { return time.UnixMilli(s.o.Now()).Sub(e.Since) }
 
 // source is the public type of a discovery.
 type source = interface {
@@ -117,12 +142,12 @@ func (s *Service) followRoster(d membership.Discovery) {
 
 	await.Every(s.ctx, rosterEvery, func() {
 		expected, known := setting.count()
-		absent := controlapi.AbsentOf(s.events.since(0, maxEvents), s.o.Now())
+		absent := s.vacancies()
 		var members []string
 		for _, m := range s.node.View().Members() {
 			members = append(members, m.Addr())
 		}
-		if len(absent) == 0 && r.hasAll(members) {
+		if !slices.ContainsFunc(absent, absence.Entry.MayReturn) && r.hasAll(members) {
 			return
 		}
 
@@ -143,7 +168,8 @@ func (s *Service) followRoster(d membership.Discovery) {
 		dropped := r.dropped(listed, members, absent, lacking)
 		for _, a := range absent {
 			switch {
-			case dropped[a.ID] && !a.Unlisted && a.Ago() >= controlapi.ReturnWithin:
+			case a.Reason != absence.Stopped || a.Forgotten:
+			case dropped[a.ID] && !a.Unlisted && s.ago(a) >= controlapi.ReturnWithin:
 				s.recordAbsence(event.New(event.Unlisted), a.ID, a.Addr)
 			case !dropped[a.ID] && a.Unlisted:
 				s.recordAbsence(event.New(event.Listed), a.ID, a.Addr)
@@ -161,10 +187,13 @@ func (r roster) hasAll(addrs []string) bool {
 }
 
 // dropped takes a discovery's answer, and returns the IDs of the absent members that it no longer stands for.
-func (r roster) dropped(listed, members []string, absent []controlapi.Absent, lacking int) map[string]bool {
+// If the cluster is lacking some of the stated number, those are the ones that went last.
+func (r roster) dropped(listed, members []string, absent absence.List, lacking int) map[string]bool {
 	known := slices.Clone(members)
 	for _, a := range absent {
-		known = append(known, a.Addr)
+		if a.MayReturn() {
+			known = append(known, a.Addr)
+		}
 	}
 	maps.DeleteFunc(r, func(addr string, _ bool) bool { return !slices.Contains(known, addr) })
 
@@ -178,14 +207,14 @@ func (r roster) dropped(listed, members []string, absent []controlapi.Absent, la
 		}
 	}
 
-	successors := max(len(strangers), lacking)
+	successors := len(strangers)
 	dropped := map[string]bool{}
-	for _, a := range slices.Backward(absent) {
+	for i, a := range slices.Backward(absent) {
 		switch {
-		case !r[a.Addr] || slices.Contains(listed, a.Addr):
+		case a.IsDismissed() || !r[a.Addr] || slices.Contains(listed, a.Addr):
 		case successors > 0:
 			successors--
-		default:
+		case i < len(absent)-lacking:
 			dropped[a.ID] = true
 		}
 	}

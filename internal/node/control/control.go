@@ -25,6 +25,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/history"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
@@ -41,7 +42,7 @@ type Node interface {
 	State() State
 	// Place makes the View that these members would have.
 	Place(members []topology.Member) (*topology.View, error)
-	// Rebuild makes a new View because the pins have changed; in the background unless wait.
+	// Rebuild makes a new View because the pins or the absent members have changed; in the background unless wait.
 	Rebuild(wait bool)
 	// FillFigures adds what only the node knows; with probe it also tries its connections.
 	FillFigures(f *controlapi.Figures, probe bool)
@@ -95,6 +96,8 @@ type Options struct {
 	Recorder  Recorder
 	Placement ring.Placement // nil: the one that the View names
 
+	// Absent is the node's record of absent members.
+	Absent *absence.Record
 	// Gone lists the former members that the node's history knows, the latest first.
 	Gone func() []controlapi.Gone
 	// Discovery is that of the node, or nil.

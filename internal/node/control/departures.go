@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -111,6 +112,13 @@ func (s *Service) departure(m *topology.Member, peer *membership.Peer) event.Eve
 	return event.New(event.Dead).Because(event.CauseSilent)
 }
 
+// Reasons returns a function that tells why a member is no longer in the View, given what membership says.
+func (s *Service) Reasons(peers []membership.Peer) func(*topology.Member) absence.Reason {
+	index := sync.OnceValue(func() map[topology.NodeID]*membership.Peer { return byID(peers) })
+
+	return func(m *topology.Member) absence.Reason { return absence.ReasonOf(s.departure(m, index()[m.ID])) }
+}
+
 // noteRestart records that a new process has taken the place of one whose end nobody had noticed.
 func (s *Service) noteRestart(before, now *topology.Member) {
 	if _, said := s.goodbyes.of(before); !said {
@@ -122,8 +130,13 @@ func (s *Service) noteRestart(before, now *topology.Member) {
 }
 
 // absent lists the members that may come back, and finds out whether they run again.
-func (s *Service) absent(events []controlapi.Event) []controlapi.Absent {
-	absent := controlapi.AbsentOf(events, s.o.Now())
+func (s *Service) absent() (absent []controlapi.Absent) {
+	for _, e := range s.vacancies() {
+		if e.MayReturn() {
+			absent = append(absent, controlapi.Absent{ID: e.ID, Addr: e.Addr, AgoMS: s.ago(e).Milliseconds(), Unlisted: e.Unlisted})
+		}
+	}
+
 	ctx, cancel := context.WithTimeout(s.ctx, knockWait)
 	defer cancel()
 	var wg sync.WaitGroup

@@ -122,12 +122,7 @@ func (s *Service) ViewChanged(old, now *topology.View, oldPeers, peers []members
 func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID]*membership.Peer) {
 	c := topology.Diff(old, now)
 	s.inherited.note(s.o.Now(), c.Moves, peers)
-	for _, id := range c.Joined {
-		i, _ := now.Index(id)
-		m := now.Member(i)
-		s.o.Shared.CompareWith(id)
-		s.record(m, event.New(event.Joined, m.State))
-	}
+	// Departures come first, so that a member which joins in the same View can replace one.
 	for _, id := range c.Left {
 		i, _ := old.Index(id)
 		what := s.departure(old.Member(i), peers[id])
@@ -135,6 +130,12 @@ func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID
 			s.lost.Add(1)
 		}
 		s.record(old.Member(i), what)
+	}
+	for _, id := range c.Joined {
+		i, _ := now.Index(id)
+		m := now.Member(i)
+		s.o.Shared.CompareWith(id)
+		s.record(m, event.New(event.Joined, m.State))
 	}
 	for _, id := range c.Changed {
 		i, _ := old.Index(id)

@@ -19,8 +19,8 @@ func (s *Service) status() controlapi.Status {
 	st := controlapi.Status{Cluster: s.o.Cluster, View: hex(v.Hash()), Epoch: int64(v.Epoch()), SlotsOwned: v.Owned(), Pins: len(s.pins.slots(""))}
 	var absent []controlapi.Absent
 	var wg sync.WaitGroup
-	wg.Go(func() { s.o.Summarize(&st) })        // ends with one round of questions
-	wg.Go(func() { absent = s.absent(events) }) // ends within knockWait
+	wg.Go(func() { s.o.Summarize(&st) })  // ends with one round of questions
+	wg.Go(func() { absent = s.absent() }) // ends within knockWait
 	var settings toldSettings
 	wg.Go(func() { settings = s.askSettings(v.Members()) }) // ends with one round of questions
 	nodes := s.probedNodes()

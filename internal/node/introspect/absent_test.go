@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -17,7 +18,10 @@ func TestNodeThatMayReturnStaysListed(t *testing.T) {
 	newcomer := member(3, "10.0.0.3", topology.Active)
 
 	now := time.Unix(1e6, 0)
-	old := publish(t, self, active)
+	stopped := func(*topology.Member) absence.Reason { return absence.Stopped }
+	var record absence.Record
+	record.Follow(publish(t, self, active).view, now, stopped)
+
 	for _, step := range []struct {
 		name  string
 		after time.Duration
@@ -38,8 +42,7 @@ func TestNodeThatMayReturnStaysListed(t *testing.T) {
 		if step.other != nil {
 			p = publish(t, self, *step.other)
 		}
-		p.ListAbsent(old.absent.After(old.view, p.view, now, func(*topology.Member) bool { return false }))
-		old = p
+		p.ListAbsent(record.Follow(p.view, now, stopped), now)
 
 		flags := ""
 		for line := range strings.Lines(p.nodesText()) {

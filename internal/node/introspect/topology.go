@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -21,7 +22,8 @@ import (
 type Topology struct {
 	view     *topology.View
 	snap     membership.Snapshot
-	absent   Absentees
+	absent   absence.List
+	listed   []topology.Member // those of absent that CLUSTER NODES shows, the oldest first
 	self     topology.NodeID
 	boot     uint64
 	replicas int                  // copies of each slot

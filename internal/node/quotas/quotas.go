@@ -1,4 +1,4 @@
-// Package quotas owns how the quotas of key classes follow absent members. It remembers which members the cluster
+// Package quotas owns how the quotas of key classes follow absent members. It works out which members the cluster
 // has when nobody is away, and tells the engine which slots this node holds beyond its share of that cluster.
 //
 // It never decides who serves or which key stays. Any goroutine may use a Service.
@@ -15,15 +15,21 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// awaitedFor is how long a seat is kept in any case. A cluster also shrinks by SIGTERM, and its quotas must not stay
-// above their settings for ever.
-const awaitedFor = time.Hour
+const (
+	// awaitedFor is how long a seat is kept unless it is forgotten. A cluster also shrinks by SIGTERM, and its quotas must
+	// not stay above their settings for ever.
+	awaitedFor = time.Hour
+	// arrivalsTake is how long even a forgotten seat is kept. Only when its keys and their replicas have arrived does it
+	// show whether a class needs the growth.
+	arrivalsTake = time.Minute
+)
 
 // Options are what the service needs of its node.
 type Options struct {
@@ -33,13 +39,13 @@ type Options struct {
 	Replicas int
 	Engine   *engine.Engine
 	Members  *peer.Members
+	Absent   *absence.Record
 	// Place makes the View that these members would have.
 	Place func([]topology.Member) (*topology.View, error)
-	// LeftForGood tells whether an operator has removed a process, and Removed whether that is this one.
-	LeftForGood func(*topology.Member) bool
-	Removed     func() bool
-	Now         func() time.Time
-	Logger      *slog.Logger
+	// Removed tells whether an operator has removed this node.
+	Removed func() bool
+	Now     func() time.Time
+	Logger  *slog.Logger
 }
 
 // Service keeps the quotas of one node's engine in line with its Views.
@@ -52,8 +58,8 @@ type Service struct {
 
 	mu       sync.Mutex // taken before a shard of the engine
 	view     *topology.View
-	seating  seating
-	complete *topology.View // of seating, or nil
+	absent   absence.List   // of view
+	complete *topology.View // in which nobody is away, or nil
 	pins     []ring.Pin     // of view, when complete was made
 
 	// These belong to run.
@@ -65,7 +71,7 @@ type Service struct {
 func New(ctx context.Context, o Options) *Service {
 	s := &Service{ctx: ctx, o: o, news: await.NewSignal()}
 	s.stored = s.readSeats()
-	s.seating = seatingOf(s.stored, o.Now())
+	o.Absent.Recall(unseen(s.stored, o.Now()), o.Now())
 
 	return s
 }
@@ -76,14 +82,13 @@ func (s *Service) Register(r *service.Registry) {
 	r.Hook(service.Hooks{Run: s.run, Tick: s.news.Notify})
 }
 
-// Follow takes the next View, before any slot follows that. Copies that take over from a dead owner count as own keys
+// Follow takes the next View, after the record of absences and before any slot. Copies that take over from a dead owner count as own keys
 // at once, and a full node would evict them within milliseconds.
 func (s *Service) Follow(v *topology.View) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	if v != s.view {
-		s.view = v
 		s.growKeys()
 		s.news.Notify()
 	}
@@ -113,7 +118,7 @@ func (s *Service) review() {
 	}
 
 	s.mu.Lock()
-	s.forgetOverdue()
+	s.releaseSeats()
 	hasGuests := s.growKeys()
 	view := s.view
 	complete := s.complete
@@ -127,18 +132,18 @@ func (s *Service) review() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if view == s.view && !hasGuests && !s.seating.anyAway() {
+	if view == s.view && !hasGuests && !slices.ContainsFunc(s.absent, hasSeat) {
 		s.growing.Store(false)
 		s.complete = nil
 		s.o.Engine.EndGrowth()
 	}
 }
 
-// growKeys brings the seating up to date, and the quotas for the node's own keys. It runs under mu.
+// growKeys reads the record of absences, and sets the quotas for the node's own keys. It runs under mu.
 func (s *Service) growKeys() (hasGuests bool) {
+	s.view, s.absent = s.o.Absent.Read()
 	v := s.view
-	s.seating = s.seating.after(v, s.o.Now(), s.o.LeftForGood)
-	if s.seating.anyAway() {
+	if slices.ContainsFunc(s.absent, hasSeat) {
 		s.growing.Store(true)
 	}
 	if !s.growing.Load() || !s.o.Engine.HasKeyClasses() {
@@ -162,7 +167,7 @@ func (s *Service) growKeys() (hasGuests bool) {
 
 // placeComplete makes the View in which nobody is away, unless the last one still holds.
 func (s *Service) placeComplete() {
-	members := s.seating.members(s.view)
+	members := completeMembers(s.view, s.absent)
 	if s.complete != nil && slices.Equal(members, s.complete.Members()) && slices.Equal(s.pins, s.view.Pins()) {
 		return
 	}
@@ -221,16 +226,23 @@ func replicatedSlots(v *topology.View, member, replicas int) float64 {
 	return keyclass.HeldReplicas(owned, owned, replicas)[member]
 }
 
-// forgetOverdue gives up the seats of members that stay away, as soon as that costs no class a key. It runs under mu.
-func (s *Service) forgetOverdue() {
-	// A class beyond its grown quota loses keys anyway, and would never let go.
-	needsGrowth := func(c engine.KeyClassStats) bool {
-		return (c.UsualQuota < c.Bytes && c.Bytes <= c.Quota) || (c.UsualReplicaQuota < c.ReplicaBytes && c.ReplicaBytes <= c.ReplicaQuota)
-	}
-	if slices.ContainsFunc(s.o.Engine.KeyClasses(), needsGrowth) {
-		return
+// releaseSeats gives up the seats of members that are forgotten or stay away, as soon as that costs no class a key.
+func (s *Service) releaseSeats() {
+	exceedsUsual := false
+	needsGrowth := false
+	for _, c := range s.o.Engine.KeyClasses() {
+		keys := c.Bytes > c.UsualQuota
+		replicas := c.ReplicaBytes > c.UsualReplicaQuota
+		exceedsUsual = exceedsUsual || keys || replicas
+
+		// A class beyond its grown quota loses keys anyway, and would never let go.
+		needsGrowth = needsGrowth || (keys && c.Bytes <= c.Quota) || (replicas && c.ReplicaBytes <= c.ReplicaQuota)
 	}
 
 	now := s.o.Now()
-	s.seating = slices.DeleteFunc(s.seating, func(h holder) bool { return h.isAway() && now.Sub(h.awaySince) >= awaitedFor })
+	s.o.Absent.ReleaseSeats(func(e absence.Entry) bool {
+		away := now.Sub(e.Since)
+
+		return (away >= awaitedFor && !needsGrowth) || (e.Forgotten && away >= arrivalsTake && !exceedsUsual)
+	})
 }

@@ -17,7 +17,7 @@ import (
 
 // A process that starts while a member is away has never seen that member, but gets its part of the slots. It learns
 // of the seat from another member, or from its own file if the whole cluster has stopped. If either is out of date, a
-// quota is too large until the seat is forgotten.
+// quota is too large until the seat is released.
 
 const (
 	seatsFile   = "seats.json"
@@ -37,12 +37,7 @@ type seatsRecord struct {
 	Seats   []seat `json:"seats"`
 }
 
-func (s *Service) seats() []seat {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	return s.seating.seats()
-}
+func (s *Service) seats() []seat { return seatsOf(s.o.Absent.Read()) }
 
 // askForSeats asks one member each time, until one has answered.
 func (s *Service) askForSeats() {
@@ -65,9 +60,8 @@ func (s *Service) askForSeats() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// Seats are not added up, since a new node has taken another's seat in one list and not yet in the other.
-	if theirs := seatingOf(told, s.o.Now()); len(theirs) > len(s.seating) {
-		s.seating = theirs
+	if theirs := unseen(told, s.o.Now()); len(theirs) > len(s.seats()) {
+		s.o.Absent.Recall(theirs, s.o.Now())
 		s.growKeys()
 	}
 }

@@ -1,21 +1,23 @@
 package quotas
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // seat is the place of a member that has had a share of the slots. It outlasts the member's absence.
 // The exported fields are stored, and told to other members.
 type seat struct {
-	ID     string  `json:"id"`
-	Host   string  `json:"host"`
-	Port   int     `json:"port"`
-	Zone   string  `json:"zone"`
-	Weight float64 `json:"weight"`
+	ID        string  `json:"id"`
+	Host      string  `json:"host"`
+	Port      int     `json:"port"`
+	Zone      string  `json:"zone"`
+	Weight    float64 `json:"weight"`
+	Forgotten bool    `json:"forgotten,omitempty"`
 }
 
 // member returns what a View has for the seat while it is taken.
@@ -29,138 +31,56 @@ func (s seat) member() (m topology.Member, err error) {
 	return m, m.Validate()
 }
 
-func seatOf(m *topology.Member) seat {
-	return seat{ID: m.ID.String(), Host: m.Host, Port: int(m.Port), Zone: m.Zone, Weight: m.Weight}
-}
-
-// holder is the member that a seat belongs to.
-type holder struct {
-	topology.Member
-	// awaySince is when it began to give up its share, by this node's clock. It is zero once it has all of it again.
-	awaySince time.Time
-}
-
-func (h holder) isAway() bool { return !h.awaySince.IsZero() }
-
-// seating is the cluster as it is when nobody is away.
-type seating []holder
-
-// seatingOf reads seats that were stored or told, and leaves out what no View would take. All are away until a View has them.
-func seatingOf(seats []seat, now time.Time) (all seating) {
-	seen := map[topology.NodeID]bool{}
+// unseen reads seats that were stored or told, and leaves out what no View would take. All are away until a View has them.
+func unseen(seats []seat, now time.Time) (all absence.List) {
+	known := map[topology.NodeID]bool{}
 	for _, s := range seats[:min(len(seats), topology.MaxMembers)] {
 		m, err := s.member()
-		if err == nil && m.Weight > 0 && !seen[m.ID] {
-			seen[m.ID] = true
-			all = append(all, holder{m, now})
+		if err == nil && m.Weight > 0 && !known[m.ID] {
+			known[m.ID] = true
+			all = append(all, absence.Entry{ID: m.ID.String(), Addr: m.Addr(), Since: now, Forgotten: s.Forgotten, Member: m, Seat: m.Weight})
 		}
 	}
 
 	return all
 }
 
-func (all seating) seats() (seats []seat) {
-	for i := range all {
-		seats = append(seats, seatOf(&all[i].Member))
+func hasSeat(e absence.Entry) bool { return e.Seat > 0 }
+
+// seatsOf returns the cluster as it is when nobody is away, sorted by ID. v may be nil.
+func seatsOf(v *topology.View, absent absence.List) (seats []seat) {
+	for i := 0; v != nil && i < v.Len(); i++ {
+		if m := v.Member(i); absence.HasShare(m) {
+			seats = append(seats, seat{m.ID.String(), m.Host, int(m.Port), m.Zone, m.Weight, false})
+		}
+	}
+	for _, e := range absent {
+		if m := &e.Member; hasSeat(e) {
+			seats = append(seats, seat{e.ID, m.Host, int(m.Port), m.Zone, e.Seat, e.Forgotten})
+		}
 	}
 
+	smallsort.Sort(seats, func(a, b seat) int { return cmp.Compare(a.ID, b.ID) })
 	return seats
 }
 
-func (all seating) anyAway() bool { return slices.ContainsFunc(all, holder.isAway) }
+// completeMembers returns those of a View with every seat taken, sorted by ID. They have only what decides the
+// placement, so that the steps of a drain or a return give the same list.
+func completeMembers(v *topology.View, absent absence.List) (members []topology.Member) {
+	add := func(m *topology.Member, weight float64) {
+		members = append(members, topology.Member{ID: m.ID, State: topology.Active, Weight: weight, Zone: m.Zone, Host: m.Host, Port: m.Port})
+	}
 
-// hasShare tells whether a member owns all that its weight gives it. Weight 0 is an absence too: a node takes it
-// by steady-after, and operators give it for maintenance.
-func hasShare(m *topology.Member) bool {
-	return m.State == topology.Active && m.Weight > 0 && !(m.Weighing() && m.OldWeight == 0)
-}
-
-// after returns the seating that follows from a View. removed tells which processes have left for good.
-func (all seating) after(v *topology.View, now time.Time, removed func(*topology.Member) bool) (next seating) {
-	seated := make([]bool, v.Len())
-	for _, h := range all {
-		i, there := v.Index(h.ID)
-		switch {
-		case there:
-			seated[i] = true
-			next = append(next, h.takenBy(v.Member(i), now))
-		case !removed(&h.Member):
-			next = append(next, h.left(now))
+	away := map[topology.NodeID]bool{}
+	for _, e := range absent {
+		if hasSeat(e) {
+			away[e.Member.ID] = true
+			add(&e.Member, e.Seat)
 		}
-	}
-
-	for i := range seated {
-		if m := v.Member(i); !seated[i] && m.Weight > 0 && m.State < topology.Draining {
-			next = next.admit(m, v, now)
-		}
-	}
-
-	return next
-}
-
-// admit gives a member without a seat that of a node which is gone, since it has probably come to replace that one.
-// Otherwise it gets a new seat, but only with its whole share: nobody holds slots for it before.
-func (all seating) admit(m *topology.Member, v *topology.View, now time.Time) seating {
-	free := -1
-	for i, h := range all {
-		if _, there := v.Index(h.ID); there {
-			continue
-		}
-		if h.Addr() == m.Addr() {
-			free = i
-			break
-		}
-		if free < 0 || h.awaySince.Before(all[free].awaySince) {
-			free = i
-		}
-	}
-
-	if free >= 0 {
-		all[free] = all[free].takenBy(m, now)
-	} else if hasShare(m) {
-		all = append(all, holder{Member: *m})
-	}
-
-	return all
-}
-
-func (h holder) left(now time.Time) holder {
-	if !h.isAway() {
-		h.awaySince = now
-	}
-
-	return h
-}
-
-func (h holder) takenBy(m *topology.Member, now time.Time) holder {
-	if hasShare(m) {
-		return holder{Member: *m}
-	}
-
-	weight := h.Weight
-	h.Member = *m
-	if m.Weight == 0 {
-		h.Weight = weight
-	}
-
-	return h.left(now)
-}
-
-// members returns those of a View with every seat taken, sorted by ID. They have only what decides the placement, so
-// that the steps of a drain or a return give the same list.
-func (all seating) members(v *topology.View) (members []topology.Member) {
-	add := func(m *topology.Member) {
-		members = append(members, topology.Member{ID: m.ID, State: topology.Active, Weight: m.Weight, Zone: m.Zone, Host: m.Host, Port: m.Port})
-	}
-
-	seated := map[topology.NodeID]bool{}
-	for i := range all {
-		seated[all[i].ID] = true
-		add(&all[i].Member)
 	}
 	for _, m := range v.Members() {
-		if !seated[m.ID] && m.State == topology.Active { // it may have pinned slots
-			add(&m)
+		if !away[m.ID] && m.State == topology.Active { // one without a share may have pinned slots
+			add(&m, m.Weight)
 		}
 	}
 

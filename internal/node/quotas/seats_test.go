@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/absence"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -23,24 +25,11 @@ func place(members []topology.Member) (*topology.View, error) {
 	return topology.NewView(topology.Params{}, nil, members, nil)
 }
 
-// viewOf reads members such as "a b:warming c:weightless".
+// viewOf reads members such as "a b".
 func viewOf(t *testing.T, text string) *topology.View {
 	var members []topology.Member
-	for word := range strings.FieldsSeq(text) {
-		name, state, _ := strings.Cut(word, ":")
-		m := topology.Member{ID: idOf(name), Host: name, Port: 7001, State: topology.Active, Weight: 1}
-
-		switch state {
-		case "warming":
-			m.State = topology.Warming
-			m.Progress = 0.5
-		case "draining":
-			m.State = topology.Draining
-			m.Progress = 0.5
-		case "weightless":
-			m.Weight = 0
-		}
-		members = append(members, m)
+	for name := range strings.FieldsSeq(text) {
+		members = append(members, topology.Member{ID: idOf(name), Host: name, Port: 7001, State: topology.Active, Weight: 1})
 	}
 
 	v, err := place(members)
@@ -48,41 +37,6 @@ func viewOf(t *testing.T, text string) *topology.View {
 		t.Fatal(err)
 	}
 	return v
-}
-
-func TestWhoIsAway(t *testing.T) {
-	removed := func(m *topology.Member) bool { return m.Host == "removed" }
-
-	for views, want := range map[string]string{
-		"a b c; a b":                         "a b c?",
-		"a b c; a b c:draining":              "a b c?",
-		"a b c; a b; a b c:warming":          "a b c?",
-		"a b c; a b; a b c":                  "a b c",
-		"a b c; a b c:weightless":            "a b c?",
-		"a b c; a b; a b d:warming":          "a b d?",
-		"a b c; a b; a b d":                  "a b d",
-		"a b c; a b; a b d; a b c d":         "a b d c",
-		"a b c; a b; a; a d":                 "a b? d",
-		"a b c; a b; a b d:weightless":       "a b c?",
-		"a b; a b c:warming; a b":            "a b",
-		"a removed; a removed:draining; a":   "a",
-		"a removed; a removed:weightless; a": "a",
-	} {
-		var all seating
-		now := time.Now()
-		for text := range strings.SplitSeq(views, ";") {
-			now = now.Add(time.Second)
-			all = all.after(viewOf(t, text), now, removed)
-		}
-
-		var got []string
-		for _, h := range all {
-			got = append(got, h.Host+map[bool]string{true: "?"}[h.isAway()])
-		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("%s: %q, want %s", views, got, want)
-		}
-	}
 }
 
 // fixture is the service of the member a, without its loop.
@@ -102,7 +56,7 @@ func newFixture(t *testing.T, dir string) *fixture {
 	f := &fixture{now: time.Now()}
 	f.Service = New(t.Context(), Options{
 		ID: idOf("a"), Cluster: "test", DataDir: dir, Engine: e, Place: place, Logger: slog.New(slog.DiscardHandler),
-		LeftForGood: func(*topology.Member) bool { return false }, Removed: func() bool { return false }, Now: func() time.Time { return f.now },
+		Absent: new(absence.Record), Removed: func() bool { return false }, Now: func() time.Time { return f.now },
 	})
 	return f
 }
@@ -114,25 +68,85 @@ func (f *fixture) isGrown() bool {
 	return c.Quota > c.UsualQuota*5/4
 }
 
+// Follow takes a View as a node does.
+func (f *fixture) Follow(v *topology.View) {
+	f.o.Absent.Follow(v, f.now, func(*topology.Member) absence.Reason { return absence.Stopped })
+	f.Service.Follow(v)
+}
+
+// withoutC is a fixture that has sessions of 1000 bytes, and whose member c has just gone.
+func withoutC(t *testing.T, dir string, keys int) *fixture {
+	f := newFixture(t, dir)
+	f.Follow(viewOf(t, "a b c"))
+	v := viewOf(t, "a b")
+	f.Follow(v)
+
+	for slot := uint16(0); keys > 0; slot += 7 {
+		slot %= engine.Slots
+		if v.OwnerID(slot) != f.o.ID {
+			continue
+		}
+
+		f.o.Engine.SetServing(slot, true)
+		if err := f.o.Engine.Set(slot, fmt.Append(nil, "s:", keys), make([]byte, 1000), 0); err != nil {
+			t.Fatal(err)
+		}
+		keys--
+	}
+
+	return f
+}
+
+func TestForgettingEndsTheGrowthOnlyIfTheUsualQuotaIsEnough(t *testing.T) {
+	for keys, stays := range map[int]bool{300: false, 750: true, 2000: true} {
+		f := withoutC(t, "", keys)
+		f.o.Absent.Note(event.Forgotten, idOf("c").String())
+		if !f.isGrown() {
+			t.Error("the growth has ended while keys may be arriving")
+		}
+
+		f.now = f.now.Add(arrivalsTake)
+		if f.isGrown() != stays {
+			t.Errorf("with %d keys: %+v", keys, f.o.Engine.KeyClasses())
+		}
+	}
+}
+
+func TestSeatStaysForgottenAfterARestart(t *testing.T) {
+	dir := t.TempDir()
+	f := withoutC(t, dir, 750)
+	f.o.Absent.Note(event.Forgotten, idOf("c").String())
+	f.storeSeats()
+
+	next := newFixture(t, dir)
+	next.Follow(viewOf(t, "a b"))
+	if !next.isGrown() {
+		t.Error("the quota has no room for the saved sessions")
+	}
+
+	next.now = next.now.Add(arrivalsTake)
+	if next.isGrown() {
+		t.Error("the quota stays grown without sessions")
+	}
+}
+
+// Release 0341ae5f writes these bytes. It reads them, and ignores further fields.
+func TestSeatsFileKeepsItsFormat(t *testing.T) {
+	seatOf := func(name string) string {
+		return fmt.Sprintf(`{"id":"%s","host":"%s","port":7001,"zone":"","weight":1}`, idOf(name), name)
+	}
+	want := fmt.Sprintf(`{"format":1,"id":"%s","cluster":"test","seats":[%s,%s,%s]}`+"\n", idOf("a"), seatOf("a"), seatOf("b"), seatOf("c"))
+
+	f := withoutC(t, t.TempDir(), 0)
+	f.storeSeats()
+	if got, err := os.ReadFile(f.path()); string(got) != want {
+		t.Errorf("%s, %v; want %s", got, err, want)
+	}
+}
+
 func TestGrowthOutlastsAnHourOnlyWhileAClassDependsOnIt(t *testing.T) {
 	for keys, stays := range map[int]bool{300: false, 750: true, 2000: false} {
-		f := newFixture(t, "")
-		f.Follow(viewOf(t, "a b c"))
-		v := viewOf(t, "a b")
-		f.Follow(v)
-
-		for slot := uint16(0); keys > 0; slot += 7 {
-			slot %= engine.Slots
-			if v.OwnerID(slot) != f.o.ID {
-				continue
-			}
-
-			f.o.Engine.SetServing(slot, true)
-			if err := f.o.Engine.Set(slot, fmt.Append(nil, "s:", keys), make([]byte, 1000), 0); err != nil {
-				t.Fatal(err)
-			}
-			keys--
-		}
+		f := withoutC(t, "", keys)
 
 		f.now = f.now.Add(awaitedFor - time.Second)
 		if !f.isGrown() {

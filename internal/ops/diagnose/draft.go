@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/history"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
@@ -43,8 +44,9 @@ type draft struct {
 	tls, single bool
 	noSystemd   bool
 	events      []*sighting
-	all         []*member // by address
-	live        []*member // those with fresh rows
+	absent      absence.List // see absences
+	all         []*member    // by address
+	live        []*member    // those with fresh rows
 	database    watched
 	found       []Finding // so far
 

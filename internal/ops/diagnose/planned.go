@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
 
@@ -20,7 +20,7 @@ const (
 
 // stopped finds a member that has left in good order, was not drained, and has neither returned nor been replaced.
 func stopped(s *draft, m *member) *Finding {
-	if m.Health != Left || s.AtMS-m.exit.AtMS < restartTakes || s.dismissed(m) || !s.awaited(m) {
+	if m.Health != Left || s.AtMS-m.exit.AtMS < restartTakes || !s.awaited(m) {
 		return nil
 	}
 
@@ -39,27 +39,25 @@ func (s *draft) ifGoneForGood(m *member) (text Words, command string) {
 	return say("If it is gone for good, tell the cluster.", "若它已被永久移除，请告知集群。"), s.ringcache("cluster forget " + ShellWord(m.Addr))
 }
 
-// forgotten reports whether an operator has said that a member, which has gone, will not return.
-func (s *draft) forgotten(m *member) bool {
-	return s.find(event.Forgotten, m.ID, m.exit.AtMS, s.AtMS) != nil
-}
+// absences returns the record of absent members that follows from the events of all members.
+func (s *draft) absences() absence.List {
+	if s.absent == nil {
+		var events []event.Event
+		for _, e := range s.events {
+			events = append(events, e.Event.Event)
+		}
+		s.absent = absence.Replay(events)
+	}
 
-// dismissed reports whether an operator or discovery says so.
-func (s *draft) dismissed(m *member) bool {
-	unlisted := s.find(event.Unlisted, m.ID, m.exit.AtMS, s.AtMS)
-
-	return s.forgotten(m) || (unlisted != nil && s.find(event.Listed, m.ID, unlisted.AtMS, s.AtMS) == nil)
+	return s.absent
 }
 
 // awaited reports whether `cluster wait` counts a member as absent, and no replacement had joined beforehand.
 func (s *draft) awaited(m *member) bool {
-	var events []event.Event
-	for _, e := range s.events {
-		events = append(events, e.Event.Event)
-	}
-
-	absent := slices.DeleteFunc(controlapi.AbsentOf(events, s.AtMS), func(a controlapi.Absent) bool { return a.Unlisted })
-	vacant := 1 + slices.IndexFunc(absent, func(a controlapi.Absent) bool { return a.ID == m.ID })
+	absent := slices.DeleteFunc(slices.Clone(s.absences()), func(e absence.Entry) bool {
+		return !e.MayReturn() || e.Unlisted || s.AtMS-e.Since.UnixMilli() > outFor
+	})
+	vacant := 1 + slices.IndexFunc(absent, func(e absence.Entry) bool { return e.ID == m.ID })
 
 	// Nodes that start together see each other join, which replaces nobody.
 	began := cmp.Or(m.entered, s.events[0].AtMS)

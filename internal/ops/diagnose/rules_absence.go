@@ -64,22 +64,9 @@ func silent(s *draft, m *member) *Finding {
 
 // missing reports whether a member died, and no new node has taken its place.
 func (s *draft) missing(m *member) bool {
-	if m.Health != Out || s.forgotten(m) {
-		return false
-	}
-	// A replacement has a new ID and often a new address, so deaths are counted against later joins.
-	vacant := 0
-	for _, o := range s.all {
-		switch {
-		case o.Addr == m.Addr && (o.present || o.exit.AtMS > m.exit.AtMS):
-			return false
-		case o.Health == Out && o.exit.AtMS <= m.exit.AtMS && o.exit.AtMS > m.exit.AtMS-outFor && (o == m || !s.forgotten(o)):
-			vacant++
-		case o.present && o.entered >= m.exit.AtMS:
-			vacant--
-		}
-	}
-	return vacant > 0
+	hasItsAddress := func(o *member) bool { return o.Addr == m.Addr && (o.present || o.exit.AtMS > m.exit.AtMS) }
+
+	return m.Health == Out && s.absences().Find(m.ID).MayReturn() && !slices.ContainsFunc(s.all, hasItsAddress)
 }
 
 func out(s *draft, m *member) *Finding {

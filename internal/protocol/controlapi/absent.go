@@ -2,10 +2,7 @@ package controlapi
 
 import (
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/ringcache/ringcache/internal/protocol/event"
 )
 
 // A node that gets SIGTERM does not know whether it will be started again, so whoever waits for the
@@ -26,39 +23,6 @@ type Absent struct {
 	Running bool   `json:"running"` // a node of this cluster answers at its address, and has not joined
 	// Unlisted says that discovery has dropped it, as in a scale-in. Nobody is warned of it then.
 	Unlisted bool `json:"unlisted"`
-}
-
-// AbsentOf finds the absent members in the events of one node, in the order in which they went. now is in ms.
-func AbsentOf(events []Event, now int64) (absent []Absent) {
-	var gone []*Event
-	word := map[string]event.Code{} // the latest about each absence, by ID
-	removed := func(e *Event) bool { return e.Cause == event.CauseOrder || word[e.Node] == event.Forgotten }
-	for i := range events {
-		e := &events[i]
-		switch {
-		case now-e.AtMS > recallFor.Milliseconds():
-		case e.Code == event.Left || e.Code == event.Dead:
-			gone = append(gone, e)
-			delete(word, e.Node)
-		case word[e.Node] != event.Forgotten && slices.Contains([]event.Code{event.Forgotten, event.Unlisted, event.Listed}, e.Code):
-			word[e.Node] = e.Code
-		case e.Code == event.Joined:
-			place := slices.IndexFunc(gone, func(g *Event) bool { return g.Node == e.Node || g.Addr == e.Addr })
-			// Without a data directory, a restart at another address looks like a new node.
-			for j := len(gone) - 1; place < 0 && j >= 0; j-- {
-				if !removed(gone[j]) {
-					place = j
-				}
-			}
-			if place >= 0 {
-				gone = slices.Delete(gone, place, place+1)
-			}
-		}
-	}
-	for _, e := range slices.DeleteFunc(gone, removed) {
-		absent = append(absent, Absent{ID: e.Node, Addr: e.Addr, AgoMS: now - e.AtMS, Unlisted: word[e.Node] == event.Unlisted})
-	}
-	return absent
 }
 
 // Ago is for how long the member has been gone, to the second.

@@ -67,6 +67,8 @@ var Limits = []Limit{
 	{Path: "internal/lib/textfile", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "files that people edit are read in several packages, and each must accept the same encodings"},
 
+	{Path: "internal/protocol/absence", NoStd: []string{"net", "context"}, NoGo: true,
+		Why: "who is absent follows from Views or events alone, so that nodes and findings agree"},
 	{Path: "internal/protocol/command", NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "the command table is data; server, client and node all read it"},
 	{Path: "internal/protocol/controlapi", NoStd: []string{"context"}, NoGo: true,
