@@ -187,8 +187,9 @@ func newClusterForget() *cobra.Command {
 	return order(&cobra.Command{
 		Use: "forget NODE", SuggestFor: []string{"dismiss"}, Short: "End the warnings about a node that has gone for good",
 		Args: cobra.ExactArgs(1), Example: "  ringcache cluster forget 127.0.0.1:7003",
-		Long: `Say that a node which has stopped or died will not return. Findings, the status and
-"cluster wait" then leave it out. No key changes, and the node can still join again.
+		Long: `Say that a node which has stopped or died will not return. Findings, the status,
+"cluster wait" and CLUSTER NODES then leave it out, and its keys get new replicas.
+Quotas stay as large as sessions need. The node can still join again.
 To remove a node that runs, use "cluster drain".`,
 	}, "FORGET", func(args []string, _ string) string { return args[0] + " is no longer expected" })
 }
