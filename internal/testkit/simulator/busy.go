@@ -20,7 +20,7 @@ const (
 
 // besideClients are the acts during which busy clients go on. Any other ends them first, so that two
 // clients never race on a key.
-var besideClients = []string{"start", "term", "save", "restart", "drain", "kill", "pin", "unpin", "weigh", "cut", "freeze", "lag", "slow", "heal", "wait"}
+var besideClients = []string{"start", "term", "save", "restart", "drain", "forget", "kill", "pin", "unpin", "weigh", "cut", "freeze", "lag", "slow", "heal", "wait"}
 
 // busy starts an application that works while the next acts are played.
 func (w *world) busy(a Act) bool {

@@ -43,6 +43,7 @@ func Draw(seed uint64) Script {
 		d.addCompression(seed)
 		d.addSlowness(seed)
 		d.addClass(seed)
+		d.addForgetting(seed)
 		return d.script
 	}
 

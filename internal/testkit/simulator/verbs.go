@@ -18,6 +18,7 @@ var verbs = map[string]verb{
 	"save":     {"NODE...", 1, (*world).save},
 	"restart":  {"NODE... [pause=DURATION] [handover=yes]", 1, (*world).restartInPlace},
 	"drain":    {"NODE", 1, (*world).drain},
+	"forget":   {"NODE", 1, (*world).forget},
 	"kill":     {"NODE... [silent=yes]", 1, (*world).crash},
 	"stop":     {"NODE|SITE [keep=yes|no]", 1, (*world).stopCluster},
 	"pin":      {"NODE FIRST-LAST", 2, (*world).pin},
