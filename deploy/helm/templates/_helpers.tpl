@@ -40,7 +40,7 @@ labels:
     {{- fail (printf "config.%s would be readable in a ConfigMap: use existingSecret for cluster-secret and password, and extraEnv for other secrets" $key) -}}
   {{- else if kindIs "bool" $value -}}
     {{- /* Helm reads on, off, yes and no as booleans. */ -}}
-    {{- $redis := has $key (list "enable-debug-command" "cluster-slot-stats-enabled" "tls-auth-clients") -}}
+    {{- $redis := has $key (list "enable-debug-command" "cluster-slot-stats-enabled" "protected-mode" "tls-auth-clients") -}}
     {{- $value = ternary (ternary "yes" "no" $value) (ternary "on" "off" $value) $redis -}}
   {{- end -}}
   {{- if not (kindIs "invalid" $value) -}}
