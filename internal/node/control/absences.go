@@ -89,7 +89,6 @@ func (s *Service) forget(user, name string) (knew bool) {
 	for _, gone := range meant {
 		s.recordAbsence(event.New(event.Forgotten).By(user), gone.Node, gone.Addr)
 	}
-
 	s.node.Rebuild(false) // CLUSTER NODES and the replicas follow the record with each View
 
 	return len(meant) > 0
@@ -138,10 +137,10 @@ func rosterSource(d membership.Discovery) membership.Discovery {
 // followRoster records which absent members a discovery has dropped. It ends with the node.
 func (s *Service) followRoster(d membership.Discovery) {
 	r := roster{}
-	setting := expectedMembers{value: s.o.ExpectedMembers, log: s.o.Logger}
+	stated := expectedMembers{value: s.o.ExpectedMembers, log: s.o.Logger}
 
 	await.Every(s.ctx, rosterEvery, func() {
-		expected, known := setting.count()
+		expected, known := stated.count()
 		absent := s.vacancies()
 		var members []string
 		for _, m := range s.node.View().Members() {

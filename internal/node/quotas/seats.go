@@ -55,8 +55,8 @@ func seatsOf(v *topology.View, absent absence.List) (seats []seat) {
 		}
 	}
 	for _, e := range absent {
-		if m := &e.Member; hasSeat(e) {
-			seats = append(seats, seat{e.ID, m.Host, int(m.Port), m.Zone, e.Seat, e.Forgotten})
+		if hasSeat(e) {
+			seats = append(seats, seat{e.ID, e.Member.Host, int(e.Member.Port), e.Member.Zone, e.Seat, e.Forgotten})
 		}
 	}
 
