@@ -26,8 +26,8 @@ const (
 	// awaitedFor is how long a seat is kept unless it is forgotten. A cluster also shrinks by SIGTERM, and its quotas must
 	// not stay above their settings for ever.
 	awaitedFor = time.Hour
-	// arrivalsTake is how long even a forgotten seat is kept. Only when its keys and their replicas have arrived does it
-	// show whether a class needs the growth.
+	// arrivalsTake is how long even a forgotten seat is kept, also after this node has got its own share. Only when the
+	// keys and their replicas have arrived does it show whether a class needs the growth.
 	arrivalsTake = time.Minute
 )
 
@@ -61,6 +61,8 @@ type Service struct {
 	absent   absence.List   // of view
 	complete *topology.View // in which nobody is away, or nil
 	pins     []ring.Pin     // of view, when complete was made
+
+	hasShareSince time.Time // zero while this node joins, drains or has no weight
 
 	// These belong to run.
 	stored []seat
@@ -143,6 +145,7 @@ func (s *Service) review() {
 func (s *Service) growKeys() (hasGuests bool) {
 	s.view, s.absent = s.o.Absent.Read()
 	v := s.view
+	s.noteShare(v)
 	if slices.ContainsFunc(s.absent, hasSeat) {
 		s.growing.Store(true)
 	}
@@ -163,6 +166,21 @@ func (s *Service) growKeys() (hasGuests bool) {
 		Usual:  func(slot uint16) bool { return complete.Owner(slot) == usualSelf },
 		Coming: func(slot uint16) bool { return v.Owner(slot) == self },
 	})
+}
+
+// noteShare runs under mu. v may be nil.
+func (s *Service) noteShare(v *topology.View) {
+	hasShare := false
+	if v != nil {
+		self, found := v.Index(s.o.ID)
+		hasShare = found && absence.HasShare(v.Member(self))
+	}
+
+	if !hasShare {
+		s.hasShareSince = time.Time{}
+	} else if s.hasShareSince.IsZero() {
+		s.hasShareSince = s.o.Now()
+	}
 }
 
 // placeComplete makes the View in which nobody is away, unless the last one still holds.
@@ -240,9 +258,10 @@ func (s *Service) releaseSeats() {
 	}
 
 	now := s.o.Now()
+	keysAreHere := !s.hasShareSince.IsZero() && now.Sub(s.hasShareSince) >= arrivalsTake
 	s.o.Absent.ReleaseSeats(func(e absence.Entry) bool {
 		away := now.Sub(e.Since)
 
-		return (away >= awaitedFor && !needsGrowth) || (e.Forgotten && away >= arrivalsTake && !exceedsUsual)
+		return (away >= awaitedFor && !needsGrowth) || (e.Forgotten && away >= arrivalsTake && keysAreHere && !exceedsUsual)
 	})
 }

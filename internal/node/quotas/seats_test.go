@@ -130,6 +130,31 @@ func TestSeatStaysForgottenAfterARestart(t *testing.T) {
 	}
 }
 
+func TestForgottenSeatWentBeforeAJoinerHadItsSessions(t *testing.T) {
+	dir := t.TempDir()
+	f := withoutC(t, dir, 750)
+	f.o.Absent.Note(event.Forgotten, idOf("c").String())
+	f.storeSeats()
+
+	members := slices.Clone(viewOf(t, "a b").Members())
+	members[0].State = topology.Warming
+	members[0].Progress = 0.1
+	joining, err := place(members)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	next := newFixture(t, dir)
+	next.Follow(joining)
+	next.now = next.now.Add(5 * arrivalsTake)
+	next.review()
+
+	next.Follow(viewOf(t, "a b"))
+	if !next.isGrown() {
+		t.Error("the quota has no room for the sessions that arrive")
+	}
+}
+
 // Release 0341ae5f writes these bytes. It reads them, and ignores further fields.
 func TestSeatsFileKeepsItsFormat(t *testing.T) {
 	seatOf := func(name string) string {

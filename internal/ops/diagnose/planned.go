@@ -46,7 +46,14 @@ func (s *draft) absences() absence.List {
 		for _, e := range s.events {
 			events = append(events, e.Event.Event)
 		}
-		s.absent = absence.Replay(events)
+
+		before := map[string]string{}
+		for _, m := range s.all {
+			if started := m.status.StartedMS; len(events) > 0 && started > 0 && started < events[0].AtMS {
+				before[m.Addr] = m.ID
+			}
+		}
+		s.absent = absence.Replay(before, events)
 	}
 
 	return s.absent

@@ -40,6 +40,8 @@ func TestWhoMayComeBack(t *testing.T) {
 		"xa -b <b +n":    "b(unlisted)",
 		"-a <a >a":       "a",
 		"xa <a":          "a",
+		"xa -b +n +old":  "a", // n tells of the members that it meets
+		"xold +old":      "",
 		"-a #a >a -b #c": "b",
 	} {
 		var events []event.Event
@@ -51,7 +53,7 @@ func TestWhoMayComeBack(t *testing.T) {
 		}
 
 		var got []string
-		for _, e := range Replay(events) {
+		for _, e := range Replay(map[string]string{"o": "old"}, events) {
 			if e.MayReturn() {
 				got = append(got, e.ID+map[bool]string{true: "(unlisted)"}[e.Unlisted])
 			}

@@ -1,6 +1,7 @@
 package absence
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -10,9 +11,11 @@ import (
 // List has at most one entry for each ID, the oldest first. It never changes once it has been handed out.
 type List []Entry
 
-// Replay makes the List that follows from events, which are in order of time.
-func Replay(events []event.Event) (l List) {
+// Replay makes the List that follows from events, which are in order of time. before has the IDs of the members that
+// were there before the first, by address. Each new process records a join of those too, which replaces nobody.
+func Replay(before map[string]string, events []event.Event) (l List) {
 	present := map[string]string{} // IDs by address
+	maps.Copy(present, before)
 
 	for _, e := range events {
 		switch e.Code {
