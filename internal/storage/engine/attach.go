@@ -55,14 +55,19 @@ func (e *Engine) Attachment() Attachment {
 }
 
 // openFile opens and locks the file before the arena is laid out.
-func (e *Engine) openFile(path string, copies bool) (err error) {
-	if path == "" {
+func (e *Engine) openFile(o *Options) (err error) {
+	if o.File == "" {
 		return nil
 	}
-	if e.file, err = openArenaFile(path); err != nil {
+	if o.FileIsTaken {
+		e.lateFile = o.File
+		e.found = Attachment{Empty: errFileIsTaken.Error(), Fresh: true}
+		return nil
+	}
+	if e.file, err = openArenaFile(o.File); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
-	e.file.Live = e.file.Live && !copies
+	e.file.Live = e.file.Live && !o.CopyToFile
 	e.found.Live = e.file.Live
 	return nil
 }
@@ -286,6 +291,8 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		k, err = e.keep(o)
 	} else if e.file != nil {
 		err = errors.Join(e.file.Truncate(arena.FileHead), e.file.mark(fileHeader{State: stateDiscarded, Layout: e.layout()}))
+	} else if e.lateFile != "" && !o.Discard {
+		err = fmt.Errorf("engine: entries are not kept: %w", e.whyNoFile())
 	}
 	// Nothing is reachable now: every index is empty and stays so, because
 	// writes are refused under the lock.

@@ -35,7 +35,7 @@ func (e *Engine) SetMaxBytes(n int64) error {
 	if n < 0 {
 		return fmt.Errorf("engine: memory limit is %d, must not be negative: %w", n, errs.ErrConfig)
 	}
-	if n == 0 && e.file != nil {
+	if n == 0 && (e.lateFile != "" || e.file != nil) {
 		return fmt.Errorf("engine: an arena in a file needs a memory limit: %w", errs.ErrConfig)
 	}
 	if n > e.arena.Reach() {

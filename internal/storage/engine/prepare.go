@@ -18,11 +18,11 @@ var errNoFile = errors.New("there is no file to keep the entries in")
 // and takes the room for them in the file system, so that nobody else does. Call CancelKeep if no
 // Close follows.
 func (e *Engine) PrepareKeep(note int64) error {
-	if e.file == nil {
-		return errNoFile
-	}
 	e.limitMu.Lock() // Close holds it while it writes the file
 	defer e.limitMu.Unlock()
+	if e.file == nil {
+		return e.whyNoFile()
+	}
 	if e.closed.Load() {
 		return errs.ErrClosed
 	}
@@ -65,7 +65,8 @@ func (e *Engine) takeRoom(note int64) error {
 // needs no disk, and makes the kernel allocate the page cache now, which is most of what writing the
 // entries costs later.
 func (e *Engine) PrefetchKeep(until <-chan struct{}) {
-	if e.file == nil || e.file.Live {
+	file := e.ownFile()
+	if file == nil || file.Live {
 		return
 	}
 
@@ -82,7 +83,7 @@ func (e *Engine) PrefetchKeep(until <-chan struct{}) {
 		case <-until:
 			return
 		default:
-			_, _ = e.file.ReadAt(buf, e.arena.FileOffset(c.Index)) // a failure only makes Close slower
+			_, _ = file.ReadAt(buf, e.arena.FileOffset(c.Index)) // a failure only makes Close slower
 		}
 	}
 }
@@ -90,14 +91,15 @@ func (e *Engine) PrefetchKeep(until <-chan struct{}) {
 // CheckNextLimit fails if a file that lives in memory could not grow to the memory limit of the next
 // process, which would then not start.
 func (e *Engine) CheckNextLimit(maxBytes int64) error {
-	if e.file == nil || !e.file.Live || maxBytes <= e.Stats().MaxBytes {
+	file := e.ownFile()
+	if file == nil || !file.Live || maxBytes <= e.Stats().MaxBytes {
 		return nil
 	}
 
 	shift := e.arena.ChunkShift
 	size := arena.FileHead + arena.RoomFor(int(maxBytes>>shift)+1, shift)
-	if err := e.file.CheckRoom(size); err != nil {
-		return fmt.Errorf("%s cannot grow to %d bytes (%w): lower max-memory, or enlarge the file system", e.file.Name(), size, err)
+	if err := file.CheckRoom(size); err != nil {
+		return fmt.Errorf("%s cannot grow to %d bytes (%w): lower max-memory, or enlarge the file system", file.Name(), size, err)
 	}
 	return nil
 }
