@@ -76,6 +76,22 @@ func TestDirectivesHaveRedissMeaning(t *testing.T) {
 	}
 }
 
+func TestWayBackToRedisOmittedTheAppendOnlyFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"appendonlydir", "appendonly.aof", "journal", "journal.aof"} {
+		save(t, name, "")
+	}
+
+	for text, want := range map[string]string{
+		"port 1":                     "appendonlydir is neither loaded|appendonly.aof is neither loaded|deleted keys come back",
+		`save ""`:                    "appendonlydir is neither loaded",
+		"appenddirname journal":      "journal is neither loaded",
+		"appendfilename journal.aof": "journal.aof is neither loaded",
+	} {
+		expect(t, Input{File: save(t, "redis.conf", text)}, want)
+	}
+}
+
 func TestWhatCannotBeHonouredIsRefusedWithItsLine(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const tls = "\nport 0\ntls-cert-file c\ntls-key-file k"

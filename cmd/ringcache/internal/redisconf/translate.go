@@ -218,6 +218,8 @@ func (t *translation) persistence(port string) {
 		return
 	}
 
+	t.warnOfAppendOnlyFiles(dir)
+
 	// Without a word on it, Redis saves in its working directory. A member of a cluster hands its keys
 	// over instead, and a data directory would give it another ID.
 	byDefault := t.Defaults && !t.Seeded && !t.OwnDir
@@ -240,6 +242,24 @@ func (t *translation) persistence(port string) {
 	if _, err := os.Stat(snapshot); err == nil {
 		t.warn(dir, "%s is neither loaded nor changed, so remove it before Redis starts again. Until a client writes, "+
 			"`ringcache import copy --force --config FILE --from %[1]s` can copy its keys", snapshot)
+	}
+}
+
+// warnOfAppendOnlyFiles names those that Redis has left. With its former appendonly yes it reads them
+// in place of the snapshot, and also if it keeps no snapshots.
+func (t *translation) warnOfAppendOnlyFiles(dir Directive) {
+	if !t.Defaults && !dir.given() {
+		return
+	}
+
+	sinceRedis7 := cmp.Or(t.last["appenddirname"].value(), "appendonlydir")
+	earlier := cmp.Or(t.last["appendfilename"].value(), "appendonly.aof")
+
+	for _, name := range []string{sinceRedis7, earlier} {
+		if _, err := os.Stat(t.path(name)); err == nil {
+			t.warn(dir, "%s is neither loaded nor changed, so remove it before Redis starts again with appendonly yes, "+
+				"or deleted keys come back", t.path(name))
+		}
 	}
 }
 
