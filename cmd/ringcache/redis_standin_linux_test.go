@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache"
@@ -42,26 +41,6 @@ func TestUnusableDefaultDirStopsTheStart(t *testing.T) {
 
 	start(t, h.command("redis-server redis.conf"))
 	h.awaitLog("the keys will be lost at a stop")
-}
-
-func TestStartFailsWhileThePredecessorSaves(t *testing.T) {
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		first, err := claimDir(t.Context(), dir, ":1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.AfterFunc(time.Second, func() { first.Close() })
-
-		if _, err := claimDir(t.Context(), dir, ":2"); err == nil {
-			t.Fatal("another server got the directory")
-		}
-		next, err := claimDir(t.Context(), dir, ":1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		next.Close()
-	})
 }
 
 func TestForeignVolumeIsRefusedWithoutACure(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,54 +21,147 @@ import (
 const (
 	// claimFile is locked by the process that uses a data directory, and holds its address.
 	claimFile = "server.lock"
-	// predecessorWait is longer than a node may take to save its entries.
+	// predecessorWait is longer than a node's save may stand still.
 	predecessorWait = 35 * time.Second
+	// lastWait is what a node that stops without its directory gives the holder to begin saving.
+	lastWait = time.Second
+	// lockPoll is the time between two attempts to get the lock.
+	lockPoll = 20 * time.Millisecond
 )
+
+// errHolderStays says that a server with the same address has not left the directory. It has a network of its
+// own then, as every container has.
+var errHolderStays = errors.New("it has the same address, and has not stopped")
 
 // claimSnapshotDir prepares a data directory that stands for Redis's dir. If nobody has asked for one,
 // a fault must not stop the node, which then goes without. The node has to be listening already.
-func claimSnapshotDir(ctx context.Context, c *config.Config, o *ringcache.Options) (release func()) {
-	if !c.StandIn().SnapshotDir {
-		return func() {}
+func claimSnapshotDir(ctx context.Context, c *config.Config, o *ringcache.Options) (standIn node.StandIn, release func()) {
+	standIn = c.StandIn()
+	if !standIn.SnapshotDir {
+		return standIn, func() {}
 	}
 
-	claim, err := claimDir(ctx, o.DataDir, o.Addr+" "+c.UnixSocket)
-	if err == nil {
-		return func() { _ = claim.Close() } // only the lock matters
-	}
+	claim := &dirClaim{dir: o.DataDir, addr: o.Addr + " " + c.UnixSocket}
+	err := claim.take(ctx, o.Logger)
 
-	if c.DataDirIsDefault() { // otherwise the node finds the same fault
+	switch {
+	case err == nil:
+	case errors.Is(err, errHolderStays) && o.Single: // two members must not share the ID in the directory
+		o.Logger.Warn("serving without the keys of the other server: once that has stopped, this one discards them and saves its own",
+			"dir", o.DataDir, "advice", "to keep the keys, stop the old server before the new one starts")
+		standIn.AwaitDir = claim.keepTrying
+	case c.DataDirIsDefault(): // otherwise the node finds the same fault
 		node.WarnOfNoDir(o.Logger, o.DataDir, adviseOwner(err, o))
 		o.DataDir = ""
+		claim.release()
 	}
-	return func() {}
+
+	return standIn, claim.release
 }
 
-// claimDir locks a directory for the server at an address. A holder with the same address has closed its
-// port, so it is saving its entries, and is waited for: scripts start a Redis as soon as the port is free.
-func claimDir(ctx context.Context, dir, addr string) (*os.File, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
-	}
-	f, err := os.OpenFile(filepath.Join(dir, claimFile), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
+// dirClaim locks a directory for the server at an address. One goroutine at a time may use it.
+type dirClaim struct {
+	dir, addr string
+	lock      *os.File // nil until take has opened it
+}
+
+// take locks the directory. A holder with the same address is waited for: it has usually closed its port
+// and is saving its entries, and scripts start a Redis as soon as the port is free.
+func (c *dirClaim) take(ctx context.Context, log *slog.Logger) (err error) {
+	if err := os.MkdirAll(c.dir, 0o755); err != nil {
+		return err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, predecessorWait)
-	defer cancel()
-	for lockedByOther(f) {
-		holder, _ := io.ReadAll(io.NewSectionReader(f, 0, int64(len(addr))+1)) // unreadable counts as another
-		if string(holder) != addr || !await.Sleep(ctx, 20*time.Millisecond) {
-			return nil, errors.Join(fmt.Errorf("another server uses %s", dir), f.Close())
+	c.lock, err = os.OpenFile(filepath.Join(c.dir, claimFile), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+
+	if lockedByOther(c.lock) && c.holderHasOwnAddress() {
+		log.Warn("waiting for another server with the same address to leave the directory", "dir", c.dir,
+			"wait", predecessorWait.String(), "advice", "stop it now, and this one starts with its keys")
+	}
+
+	if c.await(ctx, predecessorWait) {
+		return c.sign()
+	}
+	if ctx.Err() == nil && c.holderHasOwnAddress() {
+		return fmt.Errorf("another server uses %s: %w", c.dir, errHolderStays)
+	}
+
+	return fmt.Errorf("another server uses %s", c.dir)
+}
+
+// keepTrying is node.StandIn.AwaitDir.
+func (c *dirClaim) keepTrying(ctx context.Context) bool {
+	for lockedByOther(c.lock) {
+		if await.Sleep(ctx, lockPoll) {
+			continue
+		}
+
+		// If both stop at once, the holder's older keys must not be the ones that stay.
+		if !c.await(context.WithoutCancel(ctx), lastWait) {
+			return false
 		}
 	}
 
-	_, err = f.WriteString(addr)
-	if err = errors.Join(err, f.Truncate(int64(len(addr)))); err != nil {
-		return nil, errors.Join(err, f.Close())
+	_ = c.sign() // only the next server reads the address, to tell whether it should wait
+
+	return true
+}
+
+// await reports whether it got the lock. It gives up on a holder with another address at once, and otherwise
+// when the holder has written none of its entries for the given time.
+func (c *dirClaim) await(ctx context.Context, patience time.Duration) bool {
+	written := c.lastWrite()
+	deadline := time.Now().Add(patience)
+
+	for lockedByOther(c.lock) {
+		if latest := c.lastWrite(); latest.After(written) {
+			written = latest
+			deadline = time.Now().Add(patience)
+		}
+
+		if !c.holderHasOwnAddress() || time.Now().After(deadline) || !await.Sleep(ctx, lockPoll) {
+			return false
+		}
 	}
-	return f, nil
+
+	return true
+}
+
+// lastWrite returns when a warm file in the directory was last changed; zero if there is none.
+func (c *dirClaim) lastWrite() (latest time.Time) {
+	files, _ := os.ReadDir(c.dir) // what cannot be read shows no progress
+	for _, file := range files {
+		if filepath.Ext(file.Name()) != ".arena" {
+			continue
+		}
+
+		if info, err := file.Info(); err == nil && info.ModTime().After(latest) {
+			latest = info.ModTime()
+		}
+	}
+
+	return latest
+}
+
+func (c *dirClaim) holderHasOwnAddress() bool {
+	holder, _ := io.ReadAll(io.NewSectionReader(c.lock, 0, int64(len(c.addr))+1)) // unreadable counts as another
+
+	return string(holder) == c.addr
+}
+
+// sign writes the address into the locked file.
+func (c *dirClaim) sign() error {
+	_, err := c.lock.WriteAt([]byte(c.addr), 0)
+
+	return errors.Join(err, c.lock.Truncate(int64(len(c.addr))))
+}
+
+// release ends the lock, if this process has it.
+func (c *dirClaim) release() {
+	_ = c.lock.Close() // only the lock matters; a nil file just returns an error
 }
 
 // adviseOwner adds the cure to an error about a directory that belongs to another user, as a volume does

@@ -23,6 +23,7 @@ func (n *Node) openEngine() (err error) {
 	defer close(loaded)
 
 	o := n.withCompression(n.o.Engine)
+	o.FileIsTaken = n.o.StandIn.AwaitDir != nil
 	o.OnLoad = func(load engine.Load) {
 		watcher.Go(func() { n.watchLoad(load, loaded) }) // ends with this function
 		if n.o.Engine.OnLoad != nil {

@@ -14,6 +14,9 @@ type StandIn struct {
 	SnapshotDir bool
 	// DirIsDefault says that nobody has asked for that directory, so that no fault of it may be fatal.
 	DirIsDefault bool
+	// AwaitDir is set for a single node whose directory another server still has. It returns true once this
+	// process has locked the directory. When ctx ends it makes a last attempt.
+	AwaitDir func(ctx context.Context) bool
 	// Save has the save points that go with it, in Redis's words.
 	Save string
 	// Params are further answers to CONFIG GET.
