@@ -152,10 +152,11 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		return startError(err)
 	}
 	defer removerOf(c.UnixSocket)()
-	defer claimSnapshotDir(ctx, c, &o)()
+	standIn, releaseDir := claimSnapshotDir(ctx, c, &o)
+	defer releaseDir()
 	defer writePID(c)()
 	report := reportStart(o.Logger)
-	node, err := open(ctx, o, node.InstanceOptions{Listeners: listeners, Program: self, StandIn: c.StandIn(), SeedWatch: report.noteSeeds})
+	node, err := open(ctx, o, node.InstanceOptions{Listeners: listeners, Program: self, StandIn: standIn, SeedWatch: report.noteSeeds})
 	report.end()
 	if err != nil || node == nil {
 		return err
