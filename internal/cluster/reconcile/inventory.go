@@ -25,6 +25,8 @@ type Inventory struct {
 	Partial bool
 	// RecentPurges are those that the writer has heard of; they are in format 4.
 	RecentPurges []engine.Purge
+
+	packed *packedParts // if not nil, it has the parts: inventory_packed.go
 }
 
 // Part is the branch of one slot.
@@ -145,8 +147,10 @@ func (r *Inventory) Encode() []byte {
 }
 
 // Decode reads what Encode writes.
-func Decode(b []byte) (*Inventory, error) {
-	c, r := coder{buf: b, reading: true}, new(Inventory)
+func Decode(b []byte) (*Inventory, error) { return decodeInto(new(Inventory), b) }
+
+func decodeInto(r *Inventory, b []byte) (*Inventory, error) {
+	c := coder{buf: b, reading: true}
 	c.inventory(r)
 	if c.bad {
 		return nil, fmt.Errorf("%w: malformed report of slots (%d bytes)", errs.ErrProtocol, len(b))
@@ -165,7 +169,10 @@ func (c *coder) inventory(r *Inventory) {
 	number(c, &r.Now)
 	c.now = r.Now
 	c.time(&r.Started)
-	list(c, &r.Parts, engine.Slots, c.part)
+	c.countParts(r)
+	for _, p := range c.eachPart(r) {
+		c.part(p)
+	}
 	list(c, &r.Lost, engine.Slots, func(l *Loss) {
 		c.slot(&l.Slot)
 		c.term(&l.Holder)
@@ -225,8 +232,7 @@ func (c *coder) format2(r *Inventory) {
 	list(c, &r.Roster.Open, maxStops, c.stop)
 	c.stop(&r.Roster.Last)
 	c.flag(&r.Partial)
-	for i := range r.Parts {
-		p := &r.Parts[i]
+	for _, p := range c.eachPart(r) {
 		c.flag(&p.Lent)
 		for j := range p.Gaps {
 			c.flag(&p.Gaps[j].Withheld)

@@ -8,8 +8,8 @@ func (c *coder) format7(r *Inventory) {
 	}
 	var marked []uint64
 	endings := table[*Ending]{equal: sameEnding}
-	for i := 0; i < len(r.Parts) && !c.reading; i++ {
-		p := &r.Parts[i]
+	for i := 0; i < r.Len() && !c.reading; i++ {
+		p := r.open(i)
 		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater)+len(p.Handovers)+len(p.Gaps) > 0 {
 			marked = append(marked, uint64(i))
 		}
@@ -19,12 +19,9 @@ func (c *coder) format7(r *Inventory) {
 	}
 	c.cluster(&r.Roster.Cluster)
 	c.ids(&r.Roster.Reached, maxMembers)
-	list(c, &endings.rows, maxFiles*len(r.Parts), c.ending)
-	list(c, &marked, len(r.Parts), func(i *uint64) {
-		if !c.index(i, len(r.Parts)) {
-			return
-		}
-		h := &r.Parts[*i].History
+	list(c, &endings.rows, maxFiles*r.Len(), c.ending)
+	c.markedParts(r, marked, func(p *Part) {
+		h := &p.History
 		c.admitted(h)
 		for j := range h.Handovers {
 			number(c, &h.Handovers[j].Ask)

@@ -30,17 +30,17 @@ func (c *coder) format3(r *Inventory) {
 		return
 	}
 	if c.reading {
-		rows = make([]uint64, len(r.Parts))
+		rows = make([]uint64, r.Len())
 	}
-	list(c, &table, len(r.Parts), func(flushes *[]engine.DBFlush) {
+	list(c, &table, r.Len(), func(flushes *[]engine.DBFlush) {
 		list(c, flushes, dbkey.MaxDatabases, func(f *engine.DBFlush) {
 			c.database(&f.DB)
 			c.time(&f.At)
 		})
 	})
-	for i := range r.Parts {
+	for i, p := range c.eachPart(r) {
 		if c.index(&rows[i], len(table)+1) && rows[i] != 0 {
-			c.flushedPart(&r.Parts[i], table[rows[i]-1])
+			c.flushedPart(p, table[rows[i]-1])
 		}
 	}
 }
@@ -78,13 +78,12 @@ func (c *coder) database(db *engine.DB) {
 // tableOfFlushes returns the table and the rows of format3; nil if no part needs that format.
 func (r *Inventory) tableOfFlushes() (table [][]engine.DBFlush, rows []uint64) {
 	byLatest := map[int64][]uint64{} // rows of the table, to compare with only a few
-	for i := range r.Parts {
-		p := &r.Parts[i]
+	for i, p := range r.All() {
 		if !p.needsFormat3() {
 			continue
 		}
 		if rows == nil {
-			rows = make([]uint64, len(r.Parts))
+			rows = make([]uint64, r.Len())
 		}
 		latest := p.Changes.LastFlush()
 		alike := byLatest[latest]

@@ -7,18 +7,18 @@ import "slices"
 func (c *coder) format6(r *Inventory) {
 	known := func(p Part) bool { return len(p.After) > 0 || p.Filed.Ending != nil }
 	carried := func(s Stop) bool { return s.Carrier != 0 }
-	if !c.appendix(6, slices.ContainsFunc(r.Parts, known) || slices.ContainsFunc(r.Roster.Open, carried)) {
+	if !c.appendix(6, r.Any(known) || slices.ContainsFunc(r.Roster.Open, carried)) {
 		return
 	}
 	afters, endings := table[[]uint64]{equal: slices.Equal[[]uint64]}, table[*Ending]{equal: sameEnding}
-	for i := 0; i < len(r.Parts) && !c.reading; i++ {
-		afters.rowOf(r.Parts[i].After)
-		endings.rowOf(r.Parts[i].Filed.Ending)
+	for i := 0; i < r.Len() && !c.reading; i++ {
+		p := r.open(i)
+		afters.rowOf(p.After)
+		endings.rowOf(p.Filed.Ending)
 	}
-	list(c, &afters.rows, len(r.Parts), func(after *[]uint64) { c.ids(after, maxAfter) })
-	list(c, &endings.rows, len(r.Parts), c.ending)
-	for i := range r.Parts {
-		p := &r.Parts[i]
+	list(c, &afters.rows, r.Len(), func(after *[]uint64) { c.ids(after, maxAfter) })
+	list(c, &endings.rows, r.Len(), c.ending)
+	for _, p := range c.eachPart(r) {
 		afters.code(c, &p.After)
 		endings.code(c, &p.Filed.Ending)
 		if p.Filed.Ending != nil {

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -37,17 +38,17 @@ func (t *purgeTable) row(purges []engine.Purge) uint64 {
 	return t.listRows[&purges[0]]
 }
 
-// eachPurgeList calls fn for the recent purges, and then for those of each part.
-func (r *Inventory) eachPurgeList(fn func(purges *[]engine.Purge, of *Part)) {
+// eachPurgeList calls fn for the recent purges, and then for those of each of its parts.
+func (r *Inventory) eachPurgeList(parts iter.Seq2[int, *Part], fn func(purges *[]engine.Purge, of *Part)) {
 	fn(&r.RecentPurges, nil)
-	for i := range r.Parts {
-		fn(&r.Parts[i].Changes.Purges, &r.Parts[i])
+	for _, p := range parts {
+		fn(&p.Changes.Purges, p)
 	}
 }
 
 func (r *Inventory) tableOfPurges() *purgeTable {
 	t := &purgeTable{prefixRows: map[engine.Prefix]uint64{}, listRows: map[*engine.Purge]uint64{}}
-	r.eachPurgeList(func(purges *[]engine.Purge, _ *Part) { t.row(*purges) })
+	r.eachPurgeList(r.All(), func(purges *[]engine.Purge, _ *Part) { t.row(*purges) })
 	return t
 }
 
@@ -59,10 +60,10 @@ func (c *coder) format4(r *Inventory) {
 		return
 	}
 	list(c, &t.prefixes, len(c.buf), c.prefix)
-	list(c, &t.lists, len(r.Parts)+1, func(purges *[]engine.Purge) {
+	list(c, &t.lists, r.Len()+1, func(purges *[]engine.Purge) {
 		list(c, purges, engine.MaxPurgeList, func(p *engine.Purge) { c.purge(p, t) })
 	})
-	r.eachPurgeList(func(purges *[]engine.Purge, of *Part) {
+	r.eachPurgeList(c.eachPart(r), func(purges *[]engine.Purge, of *Part) {
 		row := t.row(*purges)
 		if !c.index(&row, len(t.lists)+1) || row == 0 {
 			return
@@ -105,7 +106,7 @@ func (r *Inventory) movePurges(move func(times ...*int64)) {
 			move(&t.lists[i][j].At)
 		}
 	}
-	r.eachPurgeList(func(purges *[]engine.Purge, _ *Part) {
+	r.eachPurgeList(r.Edit(), func(purges *[]engine.Purge, _ *Part) {
 		if row := t.row(*purges); row != 0 {
 			*purges = t.lists[row-1]
 		}

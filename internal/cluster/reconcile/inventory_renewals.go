@@ -46,8 +46,8 @@ func (c *coder) change(k *engine.Change) {
 // format9 names the parts that need it, and gives each its renewals, its lags, Heard of its gaps, and its further remainders.
 func (c *coder) format9(r *Inventory) {
 	var marked []uint64
-	for i := range r.Parts {
-		if !c.reading && r.Parts[i].needsFormat9() {
+	for i, p := range r.All() {
+		if !c.reading && p.needsFormat9() {
 			marked = append(marked, uint64(i))
 		}
 	}
@@ -55,12 +55,7 @@ func (c *coder) format9(r *Inventory) {
 		return
 	}
 
-	list(c, &marked, len(r.Parts), func(i *uint64) {
-		if !c.index(i, len(r.Parts)) {
-			return
-		}
-
-		p := &r.Parts[*i]
+	c.markedParts(r, marked, func(p *Part) {
 		c.renewals(&p.Changes)
 		list(c, &p.Lags, maxLags, c.lag)
 		for j := range p.Gaps {

@@ -10,7 +10,7 @@ func (c *coder) format5(r *Inventory) {
 	}
 	c.ids(new([]uint64), maxClusterNodes)
 	c.ids(new([]uint64), engine.Slots)
-	for range r.Parts {
+	for range r.Len() {
 		number(c, new(uint64))
 	}
 }

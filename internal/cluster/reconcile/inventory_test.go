@@ -49,6 +49,7 @@ func TestLocalize(t *testing.T) {
 
 // stable checks that whatever can be read can be merged, written and read again.
 func stable(t *testing.T, b []byte) {
+	packedAlike(t, b)
 	r, err := Decode(b)
 	if err != nil {
 		return

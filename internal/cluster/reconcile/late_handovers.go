@@ -13,9 +13,7 @@ const handoverSkew = 1000
 // So the changes of the last second before such a handover get its time. Moving the handover back instead
 // would make the giver's own unlisted changes count, and cost all of its entries.
 func (r *Inventory) AllowForLateHandovers() {
-	for i := range r.Parts {
-		p := &r.Parts[i]
-
+	for _, p := range r.Edit() {
 		// They are sorted by time. Going backwards keeps a change from moving twice.
 		for _, h := range slices.Backward(p.Handovers) {
 			if h.Term != p.Term() { // the writer has dated its own by its own clock
