@@ -57,8 +57,9 @@ func TestFreezeMadeTheLogForgetWritesInAWithheldSlot(t *testing.T) {
 func TestFileLackedTheSlotsThatASilentMemberHeldUp(t *testing.T) {
 	b := newWorld(3, 1).barriers[0]
 	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
-	if r := b.Save(Parting{}); len(r.Parts) != 1 || !r.Parts[0].Covers(reconcile.Final(b.self.Process())) {
-		t.Errorf("%+v", r.Parts)
+	final := func(p reconcile.Part) bool { return p.Covers(reconcile.Final(b.self.Process())) }
+	if r := b.Save(Parting{}); r.Len() != 1 || !r.Any(final) {
+		t.Errorf("%d parts, final: %t", r.Len(), r.Any(final))
 	}
 }
 

@@ -50,17 +50,16 @@ func (b *Barrier) attachLags(exported *Set) {
 }
 
 // saveLags gives them to the branches of a warm file. What the process has handed over is judged by its taker's log.
-func (b *Barrier) saveLags(parts []reconcile.Part) {
+func (b *Barrier) saveLags(r *reconcile.Inventory) {
 	var own Set
-	for i := range parts {
-		if b.history[parts[i].Slot] != nil {
-			own.Add(parts[i].Slot)
+	for _, p := range r.All() {
+		if b.history[p.Slot] != nil {
+			own.Add(p.Slot)
 		}
 	}
 
 	lags := b.lagsOf(&own)
-	for i := range parts {
-		p := &parts[i]
+	for _, p := range r.Edit() {
 		p.Branch = p.WithLags(append(slices.Clip(p.Lags), lags[p.Slot]...))
 	}
 }

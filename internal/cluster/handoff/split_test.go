@@ -43,7 +43,7 @@ func (w *world) restartWarm(node int) {
 	s := w.slots[node]
 	saved, cells := w.barriers[node].Save(Parting{}), s.cells
 	w.restart(node)
-	for _, p := range saved.Parts {
+	for _, p := range saved.All() {
 		s.cells[p.Slot].value = cells[p.Slot].value
 	}
 	w.barriers[node].Restore(saved, Previous{Seeking: true})

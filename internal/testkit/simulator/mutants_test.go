@@ -334,7 +334,7 @@ var mutants = []mutant{
 	{
 		name:    "a warm file does not tell what its copies have missed",
 		file:    "handoff/restart.go",
-		right:   "b.saveLags(r.Parts)",
+		right:   "b.saveLags(r)",
 		wrong:   "",
 		script:  "renewed-after-a-save-as-another-wakes",
 		finding: "lost",
