@@ -60,8 +60,11 @@ func (m *memory) bookToTake(report int) (giveBack func()) {
 // machine the collector by itself would come too late.
 func (m *memory) bookToSave() (collect, giveBack func()) {
 	listed, _, _ := m.n.eng.Listed()
-	if !m.n.o.WholeProcess || listed <= listGranted {
+	if !m.n.o.WholeProcess {
 		return func() {}, func() {}
+	}
+	if listed <= listGranted {
+		return debug.FreeOSMemory, func() {}
 	}
 	if m.listIsBurden(listed) {
 		m.n.eng.TrimChanges(math.MaxInt64)

@@ -25,6 +25,7 @@ func (n *Node) Start(ctx context.Context) error {
 	defer context.AfterFunc(n.ctx, cancel)()
 	n.log.Info("starting", "version", n.o.Release)
 	err := n.begin(ctx)
+	n.memory.endThrift()
 	n.running.Store(err == nil)
 	return err
 }

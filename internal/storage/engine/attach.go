@@ -48,9 +48,7 @@ type Attachment struct {
 // Attachment returns what New found in Options.File.
 func (e *Engine) Attachment() Attachment {
 	a := e.found
-	if note := e.foundNote.Load(); note != nil {
-		a.Note = *note
-	}
+	a.Note = e.note()
 	return a
 }
 

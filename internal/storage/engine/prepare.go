@@ -115,7 +115,7 @@ func (e *Engine) CancelKeep() {
 
 func (e *Engine) returnRoom() {
 	if !e.file.Live { // else it is the arena, and no more than a note was added
-		_ = e.file.Truncate(arena.FileHead) // if it fails the room stays taken until Close
+		_ = e.file.Truncate(arena.FileHead + e.shelvedNote.Load()) // if it fails the room stays taken until Close
 	}
 }
 
