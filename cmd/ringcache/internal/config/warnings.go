@@ -24,9 +24,8 @@ func (c *Config) Warnings() (out []string) {
 	if c.Proxy.Alone {
 		return append(out, c.proxyWarnings()...)
 	}
-	if m, err := c.Memory(); err == nil && o.MaxMemory > m.Bytes {
-		out = append(out, fmt.Sprintf("max-memory %s is above the %s that this process may use (%s): memory runs out before anything is evicted; lower it",
-			setting.FormatSize(o.MaxMemory), setting.FormatSize(m.Bytes), m.Of))
+	if m, err := c.Memory(); err == nil && o.MaxMemory+memoryMargin > m.Bytes {
+		out = append(out, marginWarning(o.MaxMemory, m))
 	}
 	if len(o.Classes) > 0 && o.Policy != "priority" {
 		out = append(out, "classes have no effect on eviction under the policy "+o.Policy+": set policy to priority")
