@@ -150,7 +150,7 @@ func (n *Node) get(s Session, slot uint16, key []byte, w *resp.Writer) bool {
 		}
 	}
 	mark := w.StartBulk()
-	buf, _, err := n.read(s.DB(), slot, key, w.Buf)
+	buf, _, err := n.read(s.DB(), slot, key, w.Buf, resp.LargeReply)
 	if err == nil {
 		w.Buf = buf
 		w.EndBulk(mark)
@@ -166,13 +166,14 @@ func (n *Node) get(s Session, slot uint16, key []byte, w *resp.Writer) bool {
 }
 
 // read appends a key's value to dst by an optimistic read, and returns its deadline. It returns
-// ErrNotServing if the node does not serve the slot, is still importing it, or might refuse a miss.
-func (n *Node) read(db dbkey.DB, slot uint16, key, dst []byte) ([]byte, int64, error) {
+// ErrNotServing if the node does not serve the slot, is still importing it, or might refuse a miss; and
+// for a value of more than most bytes.
+func (n *Node) read(db dbkey.DB, slot uint16, key, dst []byte, most int) ([]byte, int64, error) {
 	if n.importing(slot) || n.mayRefuseMiss(db, key) {
 		return nil, 0, errs.ErrNotServing
 	}
 	s := n.startSample(n.detector.Pick(slot), slot)
-	value, deadline, err := n.eng.GetIn(db, slot, key, dst)
+	value, deadline, err := n.eng.GetUpTo(db, slot, key, dst, most)
 	if err != nil && n.importing(slot) { // the import began during the read
 		return nil, 0, errs.ErrNotServing
 	}

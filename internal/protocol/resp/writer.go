@@ -21,6 +21,8 @@ type Writer struct {
 	// reply itself and have the command executed again. See Reserve.
 	Deferrable bool
 	moreDigits uint8 // than one, in the length of the last StartBulk
+	// Optional says that Wanted comes from Prefer.
+	Optional bool
 	// Wanted is the size that Reserve asked that owner for.
 	Wanted int32
 }
@@ -42,6 +44,7 @@ func (w *Writer) Reserve(mark, size int) bool {
 	w.Deferrable = false
 	if deferrable && size > LargeReply {
 		w.Buf, w.Wanted = w.Buf[:mark], int32(min(size, math.MaxInt32))
+		w.Optional = false
 		if cap(w.Buf)-mark > LargeReply/16 { // many may be waiting, each with the start of its reply
 			w.Buf = append([]byte(nil), w.Buf...)
 		}
@@ -51,6 +54,17 @@ func (w *Writer) Reserve(mark, size int) bool {
 		w.grow(mark + size - len(w.Buf))
 	}
 	return true
+}
+
+// Prefer is Reserve for a reply that must not fail for the lack of room: the owner may delay the
+// command, but executes it again in any case.
+func (w *Writer) Prefer(mark, size int) bool {
+	if w.Reserve(mark, size) {
+		return true
+	}
+
+	w.Optional = true
+	return false
 }
 
 // grow makes room for n more bytes by doubling. Append adds only a quarter to a

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"math/bits"
 	"runtime"
 	"unsafe"
@@ -59,11 +60,17 @@ func (e *Engine) Get(slot uint16, key, dst []byte) (val []byte, deadline int64, 
 
 // GetIn is Get in any database.
 func (e *Engine) GetIn(db DB, slot uint16, key, dst []byte) (val []byte, deadline int64, err error) {
-	return e.get(slot&(Slots-1), db, e.hash.sum(key), key, dst)
+	return e.get(slot&(Slots-1), db, e.hash.sum(key), key, dst, math.MaxInt)
 }
 
-// get is GetIn with the hash of the key alone.
-func (e *Engine) get(slot uint16, db DB, h uint64, key, dst []byte) (val []byte, deadline int64, err error) {
+// GetUpTo is GetIn for a caller that makes room for a large value first. A value of more than most bytes
+// may count as not served: a Txn reads it.
+func (e *Engine) GetUpTo(db DB, slot uint16, key, dst []byte, most int) (val []byte, deadline int64, err error) {
+	return e.get(slot&(Slots-1), db, e.hash.sum(key), key, dst, most)
+}
+
+// get is GetUpTo with the hash of the key alone.
+func (e *Engine) get(slot uint16, db DB, h uint64, key, dst []byte, most int) (val []byte, deadline int64, err error) {
 	s := &e.shards[slot&e.mask]
 	if optimisticReads && e.optimistic {
 		for range optimisticTries {
@@ -81,12 +88,12 @@ func (e *Engine) get(slot uint16, db DB, h uint64, key, dst []byte) (val []byte,
 			case readRefused:
 				return dst, 0, e.refusal()
 			case readNeedsLock:
-				return e.getLocked(s, slot, db, h, key, dst)
+				return e.getLocked(s, slot, db, h, key, dst, most)
 			}
 			s.mu.spin()
 		}
 	}
-	return e.getLocked(s, slot, db, h, key, dst)
+	return e.getLocked(s, slot, db, h, key, dst, most)
 }
 
 // getOptimistic is get without the lock; slot is below Slots.
@@ -243,7 +250,7 @@ func (e *Engine) recordAccess(s *shard, version uint64, slot uint16, tag dbTag, 
 }
 
 // getLocked is get under the lock.
-func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []byte) (val []byte, deadline int64, err error) {
+func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []byte, most int) (val []byte, deadline int64, err error) {
 	s.mu.Lock()
 	if !s.served(e.place(slot)) {
 		s.unlock()
@@ -278,7 +285,7 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 		s.unlock()
 		return dst, 0, errs.ErrWrongType
 	}
-	if r.paged() && s.bodyOf(r).size > e.MaxValue() {
+	if (r.paged() && s.bodyOf(r).size > e.MaxValue()) || s.sizeToCopy(r) > most {
 		s.unlock()
 		return dst, 0, errNeedsHold
 	}
@@ -306,4 +313,17 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 	}
 	s.unlock()
 	return dst, deadline, nil
+}
+
+// sizeToCopy returns the size of a string in a chain or in pages, and 0 for any other record: that is short,
+// compressed, no string, or a bitmap above MaxValue.
+func (s *shard) sizeToCopy(r record) int {
+	switch {
+	case r.pagedString() && s.bodyOf(r).size <= s.e.MaxValue():
+		return s.bodyOf(r).size
+	case r.large() && !r.paged() && !r.compressed() && r.typ() == TypeString:
+		return r.vlen()
+	}
+
+	return 0
 }

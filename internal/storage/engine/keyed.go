@@ -1,5 +1,7 @@
 package engine
 
+import "math"
+
 // The methods of this file are for callers that route nothing: the slot of a key
 // comes from the hash that the index needs anyway. A key that is stored by one of
 // them is found by them only.
@@ -13,7 +15,7 @@ func keySlot(h uint64) uint16 {
 // GetKey is Get without a slot.
 func (e *Engine) GetKey(key, dst []byte) (val []byte, deadline int64, err error) {
 	h := e.hash.sum(key)
-	return e.get(keySlot(h), 0, h, key, dst)
+	return e.get(keySlot(h), 0, h, key, dst, math.MaxInt)
 }
 
 // SetKey is Set without a slot; ttl in ms counts from now on, 0 = no deadline.

@@ -18,7 +18,7 @@ import (
 const stringPage = 1 << 10
 
 // errNeedsHold sends a reader of a very long string to the path on which its reply is measured first.
-var errNeedsHold = fmt.Errorf("a string above max-value is read only in a hold: %w", errs.ErrNotServing)
+var errNeedsHold = fmt.Errorf("a very long string is read only in a hold: %w", errs.ErrNotServing)
 
 // zeroPage is never written.
 var zeroPage [stringPage]byte

@@ -93,12 +93,18 @@ func (t *Txn) Get(key []byte) (Item, bool) {
 }
 
 // Value is Open for a caller who needs nothing else of the Item, and so need not pay for it.
-// It sets *pages only for a paged entry.
-func (t *Txn) Value(key []byte, pages *Pages) (value []byte, typ Type, ok bool) {
-	r, ok := t.read(key)
+// It sets *pages only for a paged entry. Of a string with more than most bytes it may return only the
+// length, as long. That is no read yet: the caller makes room, and calls AppendValue.
+func (t *Txn) Value(key []byte, pages *Pages, most int) (value []byte, typ Type, long int, ok bool) {
+	l, r := t.readable(key)
+	if l != 0 && (r.large() || r.paged()) && t.s.sizeToCopy(r) > most {
+		return nil, TypeString, t.s.sizeToCopy(r), true
+	}
+
+	t.count(key, l, r)
 	switch {
-	case !ok:
-		return nil, 0, false
+	case l == 0:
+		return nil, 0, 0, false
 	case r.paged():
 		*pages = t.pagesOf(key, r)
 	case invariant.Enabled:
@@ -108,7 +114,7 @@ func (t *Txn) Value(key []byte, pages *Pages) (value []byte, typ Type, ok bool) 
 	default:
 		value = t.s.value(r)
 	}
-	return value, r.typ(), true
+	return value, r.typ(), 0, true
 }
 
 // AppendValue is Get that appends the value to dst. A large value, which Get may

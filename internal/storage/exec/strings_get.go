@@ -18,7 +18,7 @@ const (
 	noValue lookup = iota
 	hasValue
 	otherType
-	notWritten // see reserveString
+	notWritten // see reserveString and writeLongValue
 )
 
 // writeValue appends the value of a key, or null if it has no string.
@@ -31,7 +31,7 @@ func writeValue(c *Call, key []byte) lookup {
 		}
 	}
 	var pages engine.Pages
-	value, typ, ok := c.Tx.Value(key, &pages)
+	value, typ, long, ok := c.Tx.Value(key, &pages, resp.LargeReply)
 	switch {
 	case !ok:
 		c.W.Null()
@@ -39,6 +39,8 @@ func writeValue(c *Call, key []byte) lookup {
 	case typ != engine.TypeString:
 		c.W.Null()
 		return otherType
+	case long > 0:
+		return writeLongValue(c, key, long, c.Cmd.ID == command.GetSet || c.Cmd.ID == command.Set)
 	case pages.Paged():
 		if c.Cmd.ID != command.MGet && !c.reserveString(pages.Size()) {
 			return notWritten
@@ -48,6 +50,26 @@ func writeValue(c *Call, key []byte) lookup {
 		return hasValue
 	}
 	c.W.Bulk(value)
+	return hasValue
+}
+
+// writeLongValue appends a value of n bytes once the connection has room for it, or many readers of one
+// value would each hold a copy beyond the memory limit. MGET asks for its whole reply instead.
+// stores says that the command goes on to take memory of the entries.
+func writeLongValue(c *Call, key []byte, n int, stores bool) lookup {
+	// Where nothing gives way, the room for the reply would be what the write lacks.
+	if stores && c.Tx.MayRefuse() {
+		c.W.Deferrable = false
+	}
+
+	if c.Cmd.ID == command.MGet && c.W.Deferrable {
+		return notWritten
+	}
+	if !c.W.Prefer(len(c.W.Buf), n+resp.BulkOverhead) {
+		return notWritten
+	}
+
+	copyValue(c, key, n)
 	return hasValue
 }
 
@@ -92,12 +114,19 @@ func mget(c *Call) {
 	c.W.Array(len(keys))
 	for i, key := range keys {
 		if len(c.W.Buf)-mark > measureFrom {
-			if !mgetRest(c, mark, keys[i:]) {
+			if !mgetRest(c, mark, keys[i:], false) {
 				c.Tx.Uncount(hits, i-hits)
 			}
 			return
 		}
-		if writeValue(c, key) != noValue {
+		found := writeValue(c, key)
+		if found == notWritten {
+			if !mgetRest(c, mark, keys[i:], i == len(keys)-1) {
+				c.Tx.Uncount(hits, i-hits)
+			}
+			return
+		}
+		if found != noValue {
 			hits++
 		}
 		if TooLong(c.W, mark) {
@@ -107,15 +136,15 @@ func mget(c *Call) {
 }
 
 // mgetRest completes a long reply in a buffer of its final size. It reports false
-// if the command was deferred.
-func mgetRest(c *Call, mark int, keys [][]byte) bool {
+// if the command was deferred. A reply that is about one value is no more refused than that of GET.
+func mgetRest(c *Call, mark int, keys [][]byte, oneValue bool) bool {
 	w := c.W
 	size := len(w.Buf) - mark + valuesSize(c.Tx, keys)
 	if w.Limit > 0 && size > w.Limit {
 		aboveLimit(w, mark)
 		return true
 	}
-	if !w.Reserve(mark, size) {
+	if (oneValue && !w.Prefer(mark, size)) || !w.Reserve(mark, size) {
 		return false
 	}
 	small := size/len(keys) < smallValue
@@ -167,6 +196,13 @@ func getEx(c *Call) {
 		return
 	}
 	key := c.Args[1]
+	if stat, long := c.longString(key); long { // Get would put a second copy together
+		deadline, ok := o.deadline(c)
+		if ok && writeLongValue(c, key, stat.Size, deadline != 0 && stat.Deadline == 0) == hasValue {
+			c.expireAfterRead(key, deadline, o.persist && stat.Deadline != 0)
+		}
+		return
+	}
 	it, ok := c.Tx.Get(key)
 	if c.notString(it) {
 		return
@@ -180,14 +216,29 @@ func getEx(c *Call) {
 		return
 	}
 	c.W.Bulk(it.Value)
+	c.expireAfterRead(key, deadline, o.persist && it.Deadline != 0)
+}
+
+// expireAfterRead is the effect of GETEX. A deadline of 0 is none.
+func (c *Call) expireAfterRead(key []byte, deadline int64, persist bool) {
 	switch {
 	case deadline != 0 && deadline <= c.Tx.Now():
 		c.remove(key)
 	case deadline != 0:
 		c.setDeadline(key, deadline)
-	case o.persist && it.Deadline != 0:
+	case persist:
 		c.setDeadline(key, 0)
 	}
+}
+
+// longString reports whether a key has a value for writeLongValue.
+func (c *Call) longString(key []byte) (stat engine.Stat, long bool) {
+	if c.Eng.MaxValue() <= resp.LargeReply {
+		return stat, false
+	}
+
+	stat, found := c.Tx.Stat(key)
+	return stat, found && stat.Type == engine.TypeString && stat.Size > resp.LargeReply && stat.Size <= c.Eng.MaxValue()
 }
 
 // strLen: STRLEN key

@@ -29,6 +29,12 @@ const (
 // RCBUSY. The session may wait.
 func (s *Session) retryLarge(cmd *command.Command, args [][]byte) {
 	size := int(s.w.Wanted)
+	if s.w.Optional {
+		s.awaitValueBuffer(size)
+		s.stale = s.srv.isHeld()
+		s.handle(cmd, args)
+		return
+	}
 	if !s.awaitBuffer(size) {
 		s.w.Wanted = 0
 		s.w.Error(s.srv.budget.refuse(fmt.Sprintf("no room for a reply of %d bytes, nothing was executed: retry later or ask for less", size)))
