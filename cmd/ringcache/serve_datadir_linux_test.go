@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"log/slog"
 	"os"
@@ -12,14 +11,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 // container is a server on a volume that others share. It has a network of its own, and so needs no socket here.
 type container struct {
-	*ringcache.Node
+	*node.Node
 	log     *bytes.Buffer
 	release func()
 }
@@ -37,15 +36,14 @@ func startContainer(t *testing.T, flags ...[]string) (*container, error) {
 	standIn, release := claimSnapshotDir(t.Context(), c, &o)
 	started.release = release
 
-	o.Addr = ""
-	started.Node, err = ringcache.OpenContext(node.WithStandIn(context.Background(), standIn), o)
+	started.Node, err = node.Open(node.Options{Values: setting.Values(o).WithDefaults(), StandIn: standIn})
 	if err != nil {
 		release()
 		return nil, err
 	}
 
 	t.Cleanup(func() { _ = started.stop() }) // the test has checked the stops that matter
-	return started, nil
+	return started, started.Start(t.Context())
 }
 
 func mustStartContainer(t *testing.T, flags ...[]string) *container {

@@ -45,7 +45,7 @@ func (a *Authority) write(name, kind string, raw []byte) string {
 	return path
 }
 
-func (a *Authority) sign(name string, ca bool) (*x509.Certificate, *ecdsa.PrivateKey) {
+func (a *Authority) sign(name string, ca bool, hosts ...string) (*x509.Certificate, *ecdsa.PrivateKey) {
 	a.last++
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -54,6 +54,13 @@ func (a *Authority) sign(name string, ca bool) (*x509.Certificate, *ecdsa.Privat
 	c := &x509.Certificate{SerialNumber: big.NewInt(a.last), Subject: pkix.Name{CommonName: name},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: ca, BasicConstraintsValid: true,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			c.IPAddresses = append(c.IPAddresses, ip)
+		} else {
+			c.DNSNames = append(c.DNSNames, host)
+		}
+	}
 	parent, signer := a.cert, a.key
 	if ca {
 		parent, signer, c.ExtKeyUsage = c, key, nil
@@ -68,9 +75,9 @@ func (a *Authority) sign(name string, ca bool) (*x509.Certificate, *ecdsa.Privat
 	return c, key
 }
 
-// Files writes a new certificate under fixed names.
-func (a *Authority) Files(name string) certs.Files {
-	c, key := a.sign(name, false)
+// Files writes a new certificate under fixed names. It is valid for the hosts.
+func (a *Authority) Files(name string, hosts ...string) certs.Files {
+	c, key := a.sign(name, false, hosts...)
 	raw, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
 		a.t.Fatal(err)

@@ -53,7 +53,8 @@ type Store struct {
 	state atomic.Pointer[loaded]
 	next  atomic.Int64 // unix ns of the next look at the files
 
-	mu sync.Mutex // one loads at a time
+	mu   sync.Mutex // one loads at a time
+	host string     // see Advertise
 }
 
 // loaded is what the files said. It is replaced, never changed.
@@ -90,6 +91,7 @@ func (t *Store) Reload() error {
 		return err
 	}
 	t.state.Store(s)
+	t.warnOfAddress(s)
 	t.next.Store(t.now().Add(CheckEvery).UnixNano())
 	return nil
 }
