@@ -172,6 +172,9 @@ func (r *Instance) attachServer(o *Options, ln net.Listener, opened []net.Listen
 		return err
 	}
 	r.n.Attach(r.srv)
+	if r.tls != nil && !o.Single && o.Port != 0 { // nobody is sent to a single node
+		r.tls.Advertise(o.Host)
+	}
 
 	events, _ := notify.ParseEvents(o.KeyspaceEvents) // validated
 	r.n.Notifier().SetEvents(events)
