@@ -34,6 +34,8 @@ type freezer struct {
 	keys *strings.Replacer
 	// noRoute lets the network report node a as unreachable.
 	noRoute atomic.Bool
+	// dialFault, if set, is what every new connection to a node ends with.
+	dialFault atomic.Pointer[error]
 }
 
 // tcpListener gives a listener in memory the kind of address that the proxy expects.
@@ -76,6 +78,9 @@ func withReplicas(t *testing.T, replicas int, o Options, test func(*freezer)) {
 }
 
 func (f *freezer) dialUpstream(ctx context.Context, addr string) (net.Conn, error) {
+	if fault := f.dialFault.Load(); fault != nil {
+		return nil, *fault
+	}
 	if f.noRoute.Load() && addr == "a:7001" {
 		return nil, syscall.EHOSTUNREACH
 	}

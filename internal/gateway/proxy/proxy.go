@@ -114,6 +114,7 @@ type Proxy struct {
 	binary           binaryClients
 	protect          protectState
 	unreported       chan server.Unsupported
+	rejected         rejectedCertificates
 	large            largeReads
 	lastUse          atomic.Pointer[use] // as of the last tidy
 
@@ -198,6 +199,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.wg.Go(p.reportUnsupported)
 	p.wg.Go(p.reportFailures)
 	p.wg.Go(p.reportRejections)
+	p.wg.Go(p.reportCertificates)
 	if o.ClientAuth {
 		p.wg.Go(p.recheckUsers)
 	}
@@ -217,6 +219,7 @@ func (p *Proxy) connect() (err error) {
 		if o == nil {
 			break
 		}
+		o.Dialer = p.rejected.watch(Side(side), o.Dialer)
 		u, err := newUpstream(p, Side(side), *o)
 		if err != nil {
 			return err

@@ -43,6 +43,7 @@ var rules = []rule{
 	{name: "late", member: late},
 	{name: "client_limit", member: clientLimit},
 	{name: "proxy_client_limit", cluster: proxyClientLimit},
+	{name: certificateRule, cluster: proxyCertificate},
 	{name: "large_values", member: largeValues},
 	{name: "logins", member: logins},
 	{name: "degraded", member: degraded},

@@ -121,6 +121,7 @@ var scenarios = []struct {
 	}},
 	{"errors", "", "", "", set(h.Values{h.Errors: 500})},
 	{"proxy_client_limit", "", "", "", set(h.Values{}, event.New(event.ProxyRejected, 3, "10.0.0.9:6379"))},
+	{"proxy_certificate", "", "", "", set(h.Values{}, event.New(event.ProxyCert, 3, "10.0.0.9:6379", victim, "x509: not for it"))},
 	{"proxy_failed", "", "", "", set(h.Values{}, event.New(event.ProxyFailed, 97, "10.0.0.9:6379"))},
 	{"stopped", victim, "", "", func(c *cluster) { c.leave("", 70) }},
 	{"changing", victim, "", "", func(c *cluster) {
