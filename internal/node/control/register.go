@@ -38,6 +38,11 @@ func (s *Service) Register(r *service.Registry) {
 			return nil, fmt.Errorf("the count %.32q is no whole number from 0 to 2^48", args[0])
 		}
 
+		if len(args) == 5 && strings.EqualFold(args[2], "CERTIFICATE") {
+			s.Record(event.New(event.ProxyCert, count, args[1], args[3], args[4]))
+			return nil, nil
+		}
+
 		code := event.ProxyFailed
 		if len(args) > 2 {
 			code = event.ProxyRejected
