@@ -56,18 +56,38 @@ func TestReadersOfALargeValueBrokeTheMemoryBound(t *testing.T) {
 	}
 }
 
+// readStep is a read of the key "large", and what EXPIRETIME says afterwards.
+type readStep struct{ read, expiry string }
+
+func readInSteps(t *testing.T, addr string, size int, steps ...readStep) {
+	for _, step := range steps {
+		contains(t, lastReply(t, addr, []byte(step.read+"\r\n"), 1), fmt.Sprintf("$%d\r\nvvv", size))
+		contains(t, call(t, addr, "EXPIRETIME large"), step.expiry)
+	}
+}
+
 // Such a node can make no room, and refuses a reply of many values that has this size.
 func TestFullNodeThatMayNotEvictServesItsLargestValue(t *testing.T) {
 	_, addr := fullNode(t, 16<<20, "--policy", "noeviction")
 
-	for _, step := range []struct{ read, expiry string }{
-		{"GET large", ":-1"},
-		{"GETEX large EXAT 4000000000", ":4000000000"},
-		{"MGET large", ":4000000000"},
-		{"GETEX large PERSIST", ":-1"},
-		{"GETDEL large", ":-2"},
-	} {
-		contains(t, lastReply(t, addr, []byte(step.read+"\r\n"), 1), "$16777216\r\nvvv")
-		contains(t, call(t, addr, "EXPIRETIME large"), step.expiry)
-	}
+	// A change of the TTL takes a little memory, which the reply must leave it. That read comes first,
+	// since writes fail for a moment after any such reply.
+	contains(t, call(t, addr, "DEL k0 k1 k2 k3 k4 k5 k6 k7 k8 k9"), ":10")
+
+	readInSteps(t, addr, 16<<20,
+		readStep{"GETEX large EXAT 4000000000", ":4000000000"},
+		readStep{"GET large", ":4000000000"},
+		readStep{"MGET large", ":4000000000"},
+		readStep{"GETDEL large", ":-2"})
+}
+
+func TestReadThatWaitsForRoomHasItsEffect(t *testing.T) {
+	_, addr := plainNode(t, "--single")
+	contains(t, lastReply(t, addr, resp.AppendCommandStrings(nil, "SET", "large", strings.Repeat("v", 2<<20)), 1), "+OK")
+
+	readInSteps(t, addr, 2<<20,
+		readStep{"GETEX large EXAT 4000000000", ":4000000000"},
+		readStep{"GETEX large PERSIST", ":-1"},
+		readStep{"SET large short GET EXAT 4100000000", ":4100000000"})
+	contains(t, call(t, addr, "STRLEN large"), ":5")
 }

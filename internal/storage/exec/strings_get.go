@@ -198,8 +198,9 @@ func getEx(c *Call) {
 	key := c.Args[1]
 	if stat, long := c.longString(key); long { // Get would put a second copy together
 		deadline, ok := o.deadline(c)
-		if ok && writeLongValue(c, key, stat.Size, deadline != 0 && stat.Deadline == 0) == hasValue {
-			c.expireAfterRead(key, deadline, o.persist && stat.Deadline != 0)
+		persist := o.persist && stat.Deadline != 0
+		if ok && writeLongValue(c, key, stat.Size, deadline != 0 || persist) == hasValue {
+			c.expireAfterRead(key, deadline, persist)
 		}
 		return
 	}
