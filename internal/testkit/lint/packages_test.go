@@ -257,11 +257,11 @@ var Limits = []Limit{
 
 	{Path: "cmd/ringcache", Modules: []string{cobra, pflag, "golang.org/x/term"},
 		Why: "the command line is thin: logic lives in packages"},
-	{Path: "cmd/ringcache/internal/entrypoint", Modules: []string{xSys},
+	{Path: "cmd/cli/internal/entrypoint", Modules: []string{xSys},
 		Why: "only the start of a container changes its user, and passes root's secrets on"},
-	{Path: "cmd/ringcache/internal/inplace", Modules: []string{xSys},
+	{Path: "cmd/cli/internal/inplace", Modules: []string{xSys},
 		Why: "only the binary replaces itself; an embedder links nothing that executes a program"},
-	{Path: "cmd/ringcache/internal/config", Modules: []string{goYAML},
+	{Path: "cmd/cli/internal/config", Modules: []string{goYAML},
 		Why: "configuration turns text into Options and decides nothing else"},
 
 	{Path: "internal/testkit/memnet", Modules: []string{memberlist},
