@@ -89,7 +89,7 @@ dist: ## archives, deb, rpm, images and the Helm chart in dist/ (VERSION=1.2.3 P
 
 docs: ## regenerate the reference pages and the tables of results, and copy the number in VERSION into the manual and the chart
 	go test -count=1 -run='^TestVersionIsTheSameEverywhere$$' . -update
-	go test -count=1 -run='^TestDocsCurrent$$' ./cmd/ringcache ./cmd/cli/internal/config -update
+	go test -count=1 -run='^TestDocsCurrent$$' ./cmd/cli ./cmd/cli/internal/config -update
 	go test -count=1 -run='Docs' ./internal/protocol/command ./internal/protocol/replycode -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./internal/ops/adminhttp ./internal/testkit/published -update
 	go test -C interop -count=1 -run='^TestDocsCurrent$$' ./rivals -update

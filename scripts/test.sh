@@ -23,7 +23,7 @@ export GOFLAGS="'-toolexec=env GOGC=400 GOMAXPROCS=1' -gcflags=github.com/ringca
 go build -o "$report" ./internal/testkit/testreport || exit
 
 # These packages take longest. They start first, so that none runs alone at the end.
-slow='/(ringcache|clustertest|compat|drill|engine|handoff|manual|protect|proxy|replica|server|simulator|upgrade)$'
+slow='/(ringcache|cli|clustertest|compat|drill|engine|handoff|manual|protect|proxy|replica|server|simulator|upgrade)$'
 
 # in_tests runs grep on the files that are named on the standard input.
 in_tests() { tr '\n' '\0' | xargs -0 grep "$@" /dev/null; }

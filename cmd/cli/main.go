@@ -1,7 +1,3 @@
-// Command ringcache starts nodes and tools of ring-cache. It is thin: it turns
-// the command line into Options of the packages, prints what they report and
-// chooses the exit code. It never holds logic that a test would want to call
-// without a process.
 package cli
 
 import (
@@ -39,8 +35,6 @@ const (
 const exitCodes = `Exit codes: 0 stopped cleanly, 1 failed while running, 2 wrong command line or
 configuration, 3 could not start (port taken, no seed answered, refused by the
 cluster), 128 + signal on a second signal.`
-
-func main() { os.Exit(run(setting.Custom{})) }
 
 func run(custom setting.Custom) int {
 	if err := custom.Validate(); err != nil {

@@ -118,7 +118,7 @@ func (r *release) compile(system, arch string) (path string) {
 	log.Printf("compiling %s for %s/%s", r.version, system, arch)
 	path = filepath.Join("bin", system+"-"+arch, "ringcache")
 	goTool(system, arch, "build", "-o", path,
-		"-ldflags=-s -w -X github.com/ringcache/ringcache/internal/lib/buildinfo.releaseVersion=v"+r.version+" -X main.releaseRevision="+r.revision, "./cmd/ringcache")
+		"-ldflags=-s -w -X github.com/ringcache/ringcache/internal/lib/buildinfo.releaseVersion=v"+r.version+" -X github.com/ringcache/ringcache/cmd/cli.releaseRevision="+r.revision, "./cmd/ringcache")
 	return path
 }
 

@@ -138,7 +138,7 @@ func TestPackageRulesCanFail(t *testing.T) {
 		{"cobra in the root", embed, pkg("", "github.com/spf13/cobra"), "compiles github.com/spf13/cobra"},
 		{"yaml in the client", embed, pkg("/client", goYAML+"/ast"), "compiles github.com/goccy/go-yaml/ast"},
 		{"prometheus in the client", embed, pkg("/client", "github.com/prometheus/client_golang/prometheus"), "compiles github.com/prometheus"},
-		{"cobra in cmd", embed, pkg("/cmd/ringcache", cobra), ""},
+		{"cobra in cmd", embed, pkg("/cmd/cli", cobra), ""},
 		{"a full comment", docs, pkg("/internal/protocol/ring"), ""},
 		{"no comment", docs, Package{Path: m("internal/protocol/ring")}, "has no package comment"},
 		{"no border", docs, Package{Path: m("internal/protocol/ring"), Doc: "Package ring places slots."}, "lacks what it owns"},

@@ -16,6 +16,7 @@ var Order = []string{
 	"internal/gateway",
 	"internal/lab", "cmd",
 	"internal/testkit", "client/clienttest",
+	"examples",
 }
 
 // Limit is what holds for one package beyond Order.
@@ -255,7 +256,7 @@ var Limits = []Limit{
 		Never: []string{"internal/node", "internal/transport/server"},
 		Why:   "load comes from outside, over the wire, as a user's does"},
 
-	{Path: "cmd/ringcache", Modules: []string{cobra, pflag, "golang.org/x/term"},
+	{Path: "cmd/cli", Modules: []string{cobra, pflag, "golang.org/x/term"},
 		Why: "the command line is thin: logic lives in packages"},
 	{Path: "cmd/cli/internal/entrypoint", Modules: []string{xSys},
 		Why: "only the start of a container changes its user, and passes root's secrets on"},

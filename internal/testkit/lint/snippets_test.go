@@ -26,7 +26,8 @@ import (
 // snippetImports are the packages that fragments may name, by the directory of a module that has them.
 var snippetImports = map[string][]string{
 	".": {"context", "errors", "fmt", "log", "net/http", "os", "testing", "testing/synctest", "time",
-		Module, Module + "/client", Module + "/client/clienttest", Module + "/discovery", Module + "/local", Module + "/lua"},
+		Module, Module + "/client", Module + "/client/clienttest", Module + "/discovery", Module + "/local", Module + "/lua",
+		Module + "/cmd/cli", Module + "/eviction", Module + "/placement", "bytes", "slices"},
 	"client/promhook":     {Module + "/client/promhook", "github.com/prometheus/client_golang/prometheus"},
 	"client/otelhook":     {Module + "/client/otelhook", "go.opentelemetry.io/otel"},
 	"discovery/zookeeper": {Module + "/discovery/zookeeper"},

@@ -15,7 +15,12 @@ import (
 
 func recordCommands(t *testing.T, r release) {
 	lister := readText(t, "testdata/recorder/commands_test.go")
-	dir, list := filepath.Join(r.source, "cmd/ringcache"), filepath.Join(t.TempDir(), "commands.txt")
+	dir, list := filepath.Join(r.source, "cmd/cli"), filepath.Join(t.TempDir(), "commands.txt")
+	if _, err := os.Stat(dir); err == nil {
+		lister = strings.Replace(lister, "package main", "package cli", 1)
+	} else { // up to 0.1.0
+		dir = filepath.Join(r.source, "cmd/ringcache")
+	}
 	must(t, os.WriteFile(filepath.Join(dir, "recorder_test.go"), []byte(lister), 0o600))
 	run(t, []string{"COMMANDS_FILE=" + list}, "go", "test", "-C", dir, "-vet=off", "-run=^TestListCommands$")
 	r.write(t, "commands.txt", "# The commands and flags that commit "+r.commit+" released, each flag with a value of its type.\n"+

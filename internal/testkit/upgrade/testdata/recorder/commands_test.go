@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// TestListCommands is copied into cmd/ringcache of a release. Unlike --help it sees hidden flags.
+// TestListCommands is copied beside the commands of a release. Unlike --help it sees hidden flags.
 func TestListCommands(t *testing.T) {
 	values := map[string]string{"duration": "1s", "format": "json", "float64": "0.5", "stringSlice": "a,b", "intSlice": "1,2"}
 	var out strings.Builder
