@@ -191,7 +191,7 @@ type Options struct {
 	// with room also waits up to 30 seconds for a member that has saved.
 	ReplicaRebuild string
 	// RefreshHints says which clients get one MOVED to the same node after a crash, so that they
-	// reload their slot table: "auto" (default) leaves out those that may be redis-py; "all"; "off".
+	// reload their slot table: "auto" (default) leaves out those that may be redis-py before 7.2; "all"; "off".
 	RefreshHints string
 
 	// Placement is "ring" (default), "ring-unbounded", "modulo" or "contiguous". Tokens

@@ -130,7 +130,7 @@ func newRootWith(custom setting.Custom) *cobra.Command {
 		Use:   "ringcache",
 		Short: "A distributed in-memory cache that speaks the Redis Cluster protocol",
 		Long: `ring-cache is a distributed in-memory cache. Nodes speak the Redis Cluster
-protocol, so every Redis Cluster client is a client of it.`,
+protocol, so most Redis Cluster clients work unchanged. Others use its proxy.`,
 		Example: `  ringcache dev --demo                     three nodes on this machine, with traffic and a console
   ringcache serve --config ring.yaml       one node, configured by a file
   ringcache serve redis.conf               one node in place of a Redis
