@@ -106,6 +106,13 @@ func (r *release) build(platforms []string) {
 	if !ok {
 		native = r.compile(runtime.GOOS, runtime.GOARCH)
 	}
+
+	// The linker ignores a -X flag whose variable has moved.
+	said := string(must(exec.Command(native, "version").Output()))
+	if !strings.Contains(said, r.version) || !strings.Contains(said, r.revision) {
+		log.Fatalf("the binary calls itself %q, not %s of commit %s: mend the -X flags in compile", said, r.version, r.revision)
+	}
+
 	r.completions = map[string][]byte{}
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		r.completions[shell] = must(exec.Command(native, "completion", shell).Output())
