@@ -44,7 +44,7 @@ func (rs *records) fingerprint(r record) uint32 { return fingerprintOf(rs.e.dbOf
 // Change is the latest change of one key. Times are ms on the engine's clock.
 type Change struct {
 	Fingerprint uint32
-	Blind       bool // it stored a value without having read any
+	Blind       bool // its value was stored without having read any; a change of the deadline leaves that as it is
 	At          int64
 	Written     int64 // when a client last stored a value (but see doubt.go and standstill.go); 0: not that the log knows
 }
@@ -231,6 +231,8 @@ func (s *shard) logChange(m *mutation) {
 	if m.written {
 		c.Written = s.writtenAt(m, now)
 		c.Blind = m.blind
+	} else if m.redated { // as in SET and then EXPIRE: the value is still the one that was stored
+		c.Blind = s.log.lastChange(i, c.Fingerprint, now).Blind
 	}
 	s.log.list(i, c)
 }

@@ -125,7 +125,8 @@ type mutation struct {
 	cause   Cause // for the departure log; 0: none
 	written bool  // a client has stored a value,
 	blind   bool  // without having read any
-	renewal bool  // only the deadline has changed, and is no earlier: renewal.go
+	redated bool  // only the deadline has changed,
+	renewal bool  // and is no earlier: renewal.go
 }
 
 // mutation begins the description of a change in a hold.

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -219,6 +220,41 @@ func TestDivideLogWithinOneMillisecond(t *testing.T) {
 	for _, k := range e.Changes(1, false).Keys {
 		if ours := k.Fingerprint == Fingerprint([]byte("ours")); (k.At >= from) != ours || k.Written > c.now() {
 			t.Errorf("%+v is on the wrong side of %d", k, from)
+		}
+	}
+}
+
+// A blind write outweighs an earlier change elsewhere. It must not lose that by getting its TTL from a second command.
+func TestValueWasLostInAMergeAfterSetAndExpire(t *testing.T) {
+	key := []byte("key")
+	steps := map[rune]func(tx *Txn){
+		's': func(tx *Txn) { _ = tx.Set(key, []byte("value"), 0) },
+		'x': func(tx *Txn) { tx.SetDeadline(key, tx.Now()+100) },
+		'p': func(tx *Txn) { tx.SetDeadline(key, tx.Now()-1) },
+		'm': func(tx *Txn) {
+			old, _ := tx.Get(key)
+			_ = tx.Set(key, append(slices.Clone(old.Value), '!'), 0)
+		},
+	}
+
+	// Each word is a hold, with the steps set, expire, expire in the past, and modify.
+	for story, blind := range map[string]bool{"s x": true, "sx": true, "s xx": true, "s m x": false, "s mx": false, "s x m": false, "s p": false, "s p x": false} {
+		e, _ := logged(t)
+		for hold := range strings.FieldsSeq(story) {
+			tx := e.LockAny(1)
+			undo := e.NewUndo(tx, nil)
+			for _, step := range hold {
+				if len(hold) > 1 && undo.Save(key) != nil {
+					t.Fatal("the key cannot be saved")
+				}
+				steps[step](tx)
+			}
+			undo.Commit()
+			tx.Unlock()
+		}
+
+		if log := e.Changes(1, false).Keys; len(log) != 1 || log[0].Blind != blind {
+			t.Errorf("%s: the log is %+v", story, log)
 		}
 	}
 }

@@ -242,6 +242,7 @@ func (t *Txn) redate(w *write, deadline int64) bool {
 	if l != 0 && t.use.active && !t.noTouch {
 		t.noteRenewal(r)
 	}
+	w.redated = l != 0
 	w.renewal = l != 0 && lastsAsLong(deadline, t.s.deadline(r))
 	if l != 0 && t.s.setDeadline(w, l) {
 		return true

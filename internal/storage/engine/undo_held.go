@@ -25,6 +25,7 @@ type untold struct {
 	event      EventKind // for watchers and feeds; 0: none
 	written    bool      // see mutation
 	blind      bool
+	edited     bool    // in more than its deadline
 	changed    bool    // by more than renewals
 	readBefore bool    // HoldRead, between two changes
 	readAfter  bool    // HoldRead, after the last change
@@ -110,7 +111,8 @@ func (u *Undo) holdMutation(m *mutation, to audience) (now audience) {
 		if m.written && (!k.written || m.basis == 0) {
 			k.basis = m.basis
 		}
-		k.written, k.blind = k.written || m.written, m.blind || (k.blind && m.renewal)
+		k.written, k.blind = k.written || m.written, m.blind || (k.blind && m.redated)
+		k.edited = k.edited || !m.redated
 		k.changed = k.changed || !m.renewal
 	}
 	if to&toWatchers == 0 {
@@ -255,6 +257,7 @@ func (u *Undo) deliver(k *saved, to audience, event EventKind, deadline int64) {
 	s, _ := u.e.at(k.slot)
 	m := mutation{key: k.key(), h: k.hash, deadline: deadline, slot: k.slot, db: k.db, event: event, written: k.written, blind: k.blind}
 	m.basis = k.basis
+	m.redated = !k.edited
 	m.renewal = !k.changed
 	s.deliver(&m, to&k.to)
 }

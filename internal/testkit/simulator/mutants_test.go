@@ -404,6 +404,14 @@ var mutants = []mutant{
 		test:  "TestScripts/cutinimport",
 	},
 	{
+		name:  "a first TTL makes a new value count as a modification of the old one",
+		file:  "../storage/engine/changes.go",
+		right: "} else if m.redated {",
+		wrong: "} else if false {",
+		pkg:   "../storage/engine",
+		test:  "TestValueWasLostInAMergeAfterSetAndExpire",
+	},
+	{
 		name:  "members call a node that has returned on their old connections",
 		file:  "../node/view.go",
 		right: "n.conns.ReconnectTo(addr)",
