@@ -31,6 +31,10 @@ test-all: setup ## all tests of all modules; installs the servers, clients and b
 test-long: setup ## the same with models, simulations and loads at full size, and with all earlier releases
 	@RINGCACHE_LONG=1 MODULES='$(MODULES)' scripts/test.sh test-long -timeout 4h $(TESTFLAGS)
 
+.PHONY: slow-tests
+slow-tests: ## choose the tests that make test leaves out, by their timings in the last test, test-all or ci
+	go run ./internal/testkit/slowtests
+
 check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-check, vet, the three lints, invariants, race and fuzz
 
 # make test needs nothing of setup, which mostly waits for the network. Static analysis uses the
@@ -139,7 +143,7 @@ MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
-RACED_IN_CI = loader|nearcache|node|proxy|respclient|server|transfer
+RACED_IN_CI = engine|loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)

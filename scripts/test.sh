@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs go test quietly: one line per package, then a summary of what failed and why.
 #
-#   scripts/test.sh NAME [flags of go test]     the full output goes to bin/NAME.log
+#   scripts/test.sh NAME [flags of go test]     the full output goes to bin/NAME.log,
+#                                               and the seconds of each test to bin/NAME.times
 #
 # MODULES     directories of the modules to test, the main module first (.)
 # ONLY, SKIP  patterns of the packages to test and to leave out
@@ -15,6 +16,8 @@ log="bin/${1:?give the run a name}.log"
 flags=(-json -vet=off -timeout 1h "${@:2}")
 read -r main nested <<<"${MODULES:-.}"
 report="bin/$1-report"
+times="bin/$1.times"
+later="bin/$1.later"
 mkdir -p bin
 # The compiler spends much of its time on garbage, on debug information, and on threads that gain
 # nothing while packages compile side by side. Tests keep the default GOGC, since some measure
@@ -25,30 +28,35 @@ go build -o "$report" ./internal/testkit/testreport || exit
 # These packages take longest. They start first, so that none runs alone at the end.
 slow='/(ringcache|cli|clustertest|compat|drill|engine|handoff|manual|protect|proxy|replica|server|simulator|upgrade)$'
 
-# in_tests runs grep on the files that are named on the standard input.
-in_tests() { tr '\n' '\0' | xargs -0 grep "$@" /dev/null; }
+# integration_tests prints the tests that have the tag integration, in the form of scripts/slow-tests.txt.
+integration_tests() {
+    go list -tags integration -e -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' ./... |
+        while read -r file; do
+            grep -q '^//go:build.*integration' "$file" || continue
+            dir=${file%/*}
+            grep -oE '^func (Test|Fuzz|Example)\w*' "$file" | grep -vx 'func TestMain' | sed "s|^func|.${dir#"$PWD"}|"
+        done
+}
 
-# One list of names tells the first part what to leave out and the rest what to run. So no test
-# runs twice, and none is forgotten.
+# One list tells the first part what to leave out and the rest what to run. So no test runs twice,
+# and none is forgotten.
 if [ -n "${PART:-}" ]; then
-    files=$(go list -tags integration -e -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' ./...)
-    later=$(
-        grep -oE '^[A-Z]\w+' scripts/slow-tests.txt
-        in_tests -l '^//go:build.*integration' <<<"$files" | in_tests -hoE '^func (Test|Fuzz|Example)\w*' | cut -c6- | grep -vx TestMain
-    )
-    pattern="^(${later//$'\n'/|})\$"
+    { grep '^\.' scripts/slow-tests.txt; integration_tests; } >"$later"
 fi
+
+# with_later FLAG prints a command for -exec, which gives each package its own names of that list in the flag.
+with_later() { echo "'$PWD/scripts/test-part.sh' $1 $later $(cksum <"$later" | tr ' ' -)"; }
 
 main_flags=(-p $(($(getconf _NPROCESSORS_ONLN) + 1))) # some package is always waiting
 main_packages=(./...)
 case ${PART:-} in
 first)
-    main_flags+=(-skip "$pattern")
+    main_flags+=(-exec "$(with_later -test.skip)")
     export TESTS_WITHOUT_PROGRAMS=1 # see redistest.Program
     ;;
 rest)
-    main_flags+=(-tags integration -run "$pattern")
-    main_packages=($(in_tests -lF "$(sed 's/.*/func &(/' <<<"$later")" <<<"$files" | sed "s|^$PWD|.|; s|/[^/]*\$||" | sort -u))
+    main_flags+=(-tags integration -exec "$(with_later -test.run)")
+    main_packages=($(cut -d' ' -f1 "$later" | sort -u))
     ;;
 *) main_flags+=(-tags integration) ;;
 esac
@@ -56,18 +64,20 @@ unset PART
 
 # run tests the given modules one after the other.
 run() {
-    local dir own chosen packages status=0
+    local dir own chosen timed packages status=0
     for dir; do
         own=(-count=1) # most tests of the other modules start programs
         chosen=(./...)
+        timed=
         if [ "$dir" = "$main" ]; then
             own=("${main_flags[@]}")
             chosen=("${main_packages[@]}")
+            timed=$times
         fi
 
         packages=$(go list -C "$dir" -e "${chosen[@]}" | grep -E "${ONLY:-.}" | grep -vE "${SKIP:-^$}") &&
             go test -C "$dir" "${own[@]}" "${flags[@]}" $(grep -E "$slow" <<<"$packages") $packages 2>&1 |
-            "$report" ${STRICT:+-strict} || status=1
+            "$report" -times "$timed" ${STRICT:+-strict} || status=1
     done 2>&1
     return $status
 }
@@ -79,7 +89,7 @@ status=0
 run "$main" | tee "$log" | results || status=1
 wait $! || status=1
 cat "$log.nested" >>"$log"
-rm "$log.nested" "$report"
+rm -f "$log.nested" "$report" "$later"
 
 awk -v all="${MODULES:+1}" -v status=$status -v seconds=$SECONDS -f scripts/test-summary.awk "$log"
 exit $status

@@ -22,7 +22,7 @@ func runMake(t *testing.T, target string, files map[string]string, variables ...
 	if err := os.CopyFS(filepath.Join(dir, "scripts"), os.DirFS("../../../scripts")); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"main.go", "report.go", "skips.go"} {
+	for _, name := range []string{"main.go", "report.go", "skips.go", "times.go"} {
 		text, err := os.ReadFile("../testreport/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -131,43 +131,17 @@ func TestBothPartsRunEachTestOnce(t *testing.T) {
 	out, _ := runMake(t, "parts", map[string]string{
 		"go.mod":                 "module m\ngo 1.26.0\n",
 		"scripts/experiments.mk": "parts:\n\t-@PART=first scripts/test.sh a\n\t@echo THE REST; PART=rest scripts/test.sh b\n",
-		"scripts/slow-tests.txt": "# m\nTestSlow\n",
+		"scripts/slow-tests.txt": "# A comment.\n\n. TestSlow\n",
 		"quick_test.go":          test("TestSlowOnlyByName"),
-		"slow_test.go":           test("TestSlow"),
+		"slow_test.go":           strings.Replace(test("TestSlow"), "t.Fail()", `t.Error("the slow twin")`, 1),
+		"deep/twin_test.go":      strings.Replace(test("TestSlow"), "t.Fail()", `t.Error("the quick twin")`, 1),
 		"deep/tagged_test.go":    "//go:build integration\n\n" + test("TestTagged"),
 	})
 
 	first, _, _ := strings.Cut(out, "THE REST")
-	for name, inFirst := range map[string]bool{"TestSlowOnlyByName": true, "TestSlow": false, "TestTagged": false} {
-		ran := "--- FAIL: " + name + " "
+	for ran, inFirst := range map[string]bool{"TestSlowOnlyByName (": true, "the quick twin": true, "the slow twin": false, "TestTagged (": false} {
 		if strings.Count(out, ran) != 1 || strings.Contains(first, ran) != inFirst {
-			t.Errorf("%s should run once, in the first part: %v\n%s", name, inFirst, out)
-		}
-	}
-}
-
-// A slow test that is renamed would return to make test unnoticed.
-func TestSlowTestsExist(t *testing.T) {
-	sources, err := LoadSources("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := os.ReadFile("../../../scripts/slow-tests.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	functions := map[string]bool{}
-	for _, source := range sources {
-		for _, text := range strings.Split(string(source.Text), "\nfunc ") {
-			name, _, _ := strings.Cut(text, "(")
-			functions[name] = true
-		}
-	}
-
-	for line := range strings.Lines(string(list)) {
-		if name := strings.TrimSpace(line); name != "" && name[0] != '#' && !functions[name] {
-			t.Errorf("scripts/slow-tests.txt names %s, which is no test", name)
+			t.Errorf("%q should appear once, in the first part: %v\n%s", ran, inFirst, out)
 		}
 	}
 }

@@ -273,6 +273,8 @@ var Limits = []Limit{
 		Why:   "the same check runs in virtual time and on real processes"},
 	{Path: "internal/testkit/testreport", NoGo: true,
 		Why: "the output of go test is read from outside"},
+	{Path: "internal/testkit/slowtests", NoGo: true,
+		Why: "it only reads and writes files"},
 }
 
 // BadNames are package names that say nothing about what a package owns.

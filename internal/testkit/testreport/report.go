@@ -12,13 +12,17 @@ import (
 )
 
 // event is a line of go test -json; see `go doc test2json`.
-type event struct{ Action, Package, Test, Output string }
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64 // seconds
+}
 
 // report turns events into text. Packages run side by side, so each is printed when it ends.
 type report struct {
 	w       io.Writer
 	allowed skips
 	strict  bool
+	times   *times // nil if nobody wants them
 
 	running map[string]*packageRun
 	refused int // skips that have failed their package
@@ -40,6 +44,9 @@ func (r *report) read(in io.Reader) error {
 			e = event{Output: string(line)}
 		}
 		r.take(e)
+		if r.times != nil {
+			r.times.take(e)
+		}
 		if err == io.EOF {
 			break
 		}
