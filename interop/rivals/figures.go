@@ -17,6 +17,7 @@ var (
 		return share(p.Counts[loads]-p.BeforeWatch[loads], p.Counts[reads]-p.BeforeWatch[reads])
 	}}
 	failed     = counting("failed requests", failedRequests)
+	slow       = counting("requests slower than 20 ms", slowRequests)
 	loginsLost = counting("lost sessions", lostLogins)
 	locksLost  = counting("locks granted twice", lostLocks)
 	stale      = counting("stale values", staleValues)
@@ -36,7 +37,7 @@ var eventFigures = []figure{
 }
 
 var moveFigures = []figure{
-	took, counting("requests slower than 20 ms", slowRequests), p99, meanLoads, loginsLost, locksLost, stale, keysKept, peerBytes, failed,
+	took, slow, p99, meanLoads, loginsLost, locksLost, stale, keysKept, peerBytes, failed,
 }
 
 var scaleFigures = []figure{took, verdicts, failed, p99, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
@@ -74,8 +75,8 @@ func without(figures []figure, unwanted ...figure) []figure {
 
 var throughputs = []figure{
 	{"commands answered in the first 15 s, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
-	{"worst 5 s, times that", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
-	{"last 15 s, times that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
+	{"lowest throughput for 5 s, relative to the first 15 s", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
+	{"throughput in the last 15 s, relative to the first", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
 }
 
 func isThroughput(title string) bool {

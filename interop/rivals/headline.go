@@ -28,7 +28,7 @@ var headlineRows = []struct {
 	{[2]string{"Queries a second, killed process", "每秒查询数：进程被强杀"}, meanLoads, "kill"},
 	{[2]string{"Failed requests, killed process", "失败的请求：进程被强杀"}, failed, "kill"},
 	{[2]string{"Failed requests, dead machine", "失败的请求：机器宕机"}, failed, "silent"},
-	{[2]string{"p99 latency in a rolling restart, ms", "滚动重启期间的 p99 延迟，毫秒"}, p99, "rolling"},
+	{[2]string{"Requests slower than 20 ms, rolling restart", "超过 20 毫秒的请求：滚动重启"}, slow, "rolling"},
 	{[2]string{"Seconds for a rolling restart", "滚动重启耗时，秒"}, took, "rolling"},
 	{[2]string{"CPU a request, µs", "每个请求的 CPU，微秒"}, cpuEach, peaceBefore},
 }

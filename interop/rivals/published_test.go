@@ -141,7 +141,7 @@ func TestStandstillUnderAFloodWasLeftOut(t *testing.T) {
 	o := outcome{study: study{contenders: defaults[:1], figures: overloadFigures}}
 	o.runs = map[string][]*result{ringcache: {{Periods: []*period{flooded}}}}
 
-	if got := o.details(); !strings.Contains(got, "worst 5 s, times that | 0.00 |") {
+	if got := o.details(); !strings.Contains(got, "lowest throughput for 5 s, relative to the first 15 s | 0.00 |") {
 		t.Errorf("no worst 5 s in\n%s", got)
 	}
 }
