@@ -20,12 +20,12 @@ func looksLikeCommit(word string) bool {
 	return strings.ContainsAny(word, "0123456789") && strings.ContainsAny(word, "abcdef")
 }
 
-// CheckCommitHashes keeps commit hashes out of the manual and the READMEs, which describe today's
-// product. Code blocks are exempt, because the node IDs in a command's output look the same.
+// CheckCommitHashes keeps commit hashes out of the manual, the READMEs and the changelog, which name releases by
+// number. Code blocks are exempt, because the node IDs in a command's output look the same.
 func CheckCommitHashes(pages map[string]string) []Fault {
 	var faults []Fault
 	for file, text := range pages {
-		forUsers := strings.HasPrefix(file, "docs/") || strings.HasPrefix(file, "README")
+		forUsers := strings.HasPrefix(file, "docs/") || strings.HasPrefix(file, "README") || file == "CHANGELOG.md"
 		measured := strings.HasPrefix(file, "docs/performance/") // a figure names the code that it is about
 		if !forUsers || measured || slices.Contains(pagesWithCommits, file) {
 			continue
@@ -58,6 +58,7 @@ func TestCommitHashesAreFound(t *testing.T) {
 	for _, tt := range []struct{ name, file, text, want string }{
 		{"as code", contentsPage, "Release `c39995a` lacks it.", "names the commit c39995a"},
 		{"in a table", "README.zh.md", "| 46a1007 | yes |", "names the commit 46a1007"},
+		{"in the changelog", "CHANGELOG.md", "Changes since `108dd9a`.", "names the commit 108dd9a"},
 		{"beside a measurement", "docs/performance/server.md", "`46a1007`", ""},
 		{"on the page about upgrades", pagesWithCommits[0], "`c39995a`", ""},
 		{"in a package's design", "internal/x/DESIGN.md", "`c39995a`", ""},
