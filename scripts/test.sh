@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Runs go test quietly: one line per package, then a summary of what failed and why.
 #
-#   scripts/test.sh NAME [flags of go test]     the full output goes to bin/NAME.log,
-#                                               and the seconds of each test to bin/NAME.times
+#   scripts/test.sh NAME [flags of go test]     the full output goes to bin/NAME.log
 #
 # MODULES     directories of the modules to test, the main module first (.)
 # ONLY, SKIP  patterns of the packages to test and to leave out
@@ -16,14 +15,18 @@ log="bin/${1:?give the run a name}.log"
 flags=(-json -vet=off -timeout 1h "${@:2}")
 read -r main nested <<<"${MODULES:-.}"
 report="bin/$1-report"
-times="bin/$1.times"
-later="bin/$1.later"
 mkdir -p bin
 # The compiler spends much of its time on garbage, on debug information, and on threads that gain
 # nothing while packages compile side by side. Tests keep the default GOGC, since some measure
 # memory, and dependencies stay as go build compiles them.
 export GOFLAGS="'-toolexec=env GOGC=400 GOMAXPROCS=1' -gcflags=github.com/ringcache/...=-dwarf=false $(go env GOFLAGS)"
 go build -o "$report" ./internal/testkit/testreport || exit
+
+# make slow-tests reads the seconds of each test. They say nothing under flags such as -short or -race.
+case "${*:2}${ONLY:-}${SKIP:-}${RINGCACHE_LONG:-}" in
+'' | -count=1) times="bin/$1.times" ;;
+*) times= ;;
+esac
 
 # These packages take longest. They start first, so that none runs alone at the end.
 slow='/(ringcache|cli|clustertest|compat|drill|engine|handoff|manual|protect|proxy|replica|server|simulator|upgrade)$'
@@ -39,23 +42,22 @@ integration_tests() {
 }
 
 # One list tells the first part what to leave out and the rest what to run. So no test runs twice,
-# and none is forgotten.
+# and none is forgotten. It is named after its checksum, because go test caches results by the command of -exec.
 if [ -n "${PART:-}" ]; then
-    { grep '^\.' scripts/slow-tests.txt; integration_tests; } >"$later"
+    { grep '^\.' scripts/slow-tests.txt; integration_tests; } >"bin/later.$$"
+    later=bin/later-$(cksum <"bin/later.$$" | tr ' ' -)
+    mv "bin/later.$$" "$later"
 fi
-
-# with_later FLAG prints a command for -exec, which gives each package its own names of that list in the flag.
-with_later() { echo "'$PWD/scripts/test-part.sh' $1 $later $(cksum <"$later" | tr ' ' -)"; }
 
 main_flags=(-p $(($(getconf _NPROCESSORS_ONLN) + 1))) # some package is always waiting
 main_packages=(./...)
 case ${PART:-} in
 first)
-    main_flags+=(-exec "$(with_later -test.skip)")
+    main_flags+=(-exec "\"$PWD/scripts/test-part.sh\" -test.skip $later")
     export TESTS_WITHOUT_PROGRAMS=1 # see redistest.Program
     ;;
 rest)
-    main_flags+=(-tags integration -exec "$(with_later -test.run)")
+    main_flags+=(-tags integration -exec "\"$PWD/scripts/test-part.sh\" -test.run $later")
     main_packages=($(cut -d' ' -f1 "$later" | sort -u))
     ;;
 *) main_flags+=(-tags integration) ;;
@@ -89,7 +91,7 @@ status=0
 run "$main" | tee "$log" | results || status=1
 wait $! || status=1
 cat "$log.nested" >>"$log"
-rm -f "$log.nested" "$report" "$later"
+rm "$log.nested" "$report"
 
 awk -v all="${MODULES:+1}" -v status=$status -v seconds=$SECONDS -f scripts/test-summary.awk "$log"
 exit $status

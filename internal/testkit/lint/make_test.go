@@ -145,3 +145,21 @@ func TestBothPartsRunEachTestOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestUnchangedPackageRanAgainInMakeTest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles test programs")
+	}
+
+	// The third run has another list, so the cached result is not its own.
+	out, _ := runMake(t, "thrice", map[string]string{
+		"go.mod":                 "module m\ngo 1.26.0\n",
+		"scripts/experiments.mk": "thrice:\n\t@PART=first scripts/test.sh a\n\t@PART=first scripts/test.sh b\n\t@echo >scripts/slow-tests.txt; PART=first scripts/test.sh c\n",
+		"scripts/slow-tests.txt": ". TestSlow\n",
+		"p_test.go":              "package p\nimport \"testing\"\nfunc TestQuick(t *testing.T) {}\nfunc TestSlow(t *testing.T) { t.Fail() }\n",
+	})
+
+	if !strings.Contains(out, "ok  \tm\t(cached)") || strings.Count(out, "--- FAIL: TestSlow") != 1 {
+		t.Errorf("want a result from the cache, and then a failure:\n%s", out)
+	}
+}

@@ -6,9 +6,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 )
 
 const (
@@ -51,14 +53,42 @@ func generate(project fs.FS) (string, error) {
 	}
 
 	var slow []test
-	for _, t := range candidates {
-		cost, timed := seconds[t]
-		if !guarantees[t] && isSlow(listed[t], timed, cost) {
-			slow = append(slow, t)
+	for _, tests := range byDirectory(candidates) {
+		own := slices.DeleteFunc(slices.Clone(tests), func(t test) bool {
+			cost, timed := seconds[t]
+			return guarantees[t] || !isSlow(listed[t], timed, cost)
+		})
+
+		if len(own) == len(tests) {
+			own = withoutOne(own, listed, seconds)
 		}
+
+		slow = append(slow, own...)
 	}
 
 	return formatList(slow), nil
+}
+
+func byDirectory(tests []test) map[string][]test {
+	groups := map[string][]test{}
+	for _, t := range tests {
+		groups[t.dir] = append(groups[t.dir], t)
+	}
+
+	return groups
+}
+
+// withoutOne is for a package whose tests are all slow, so that `make test` still runs one of them.
+// It prefers one that was not listed before, which keeps the list steady, and among those the quickest.
+func withoutOne(tests []test, listed map[test]bool, seconds map[test]float64) []test {
+	choice := slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return listed[t] })
+	if len(choice) == 0 {
+		choice = tests
+	}
+
+	quickest := slices.MinFunc(choice, func(a, b test) int { return cmp.Compare(seconds[a], seconds[b]) })
+
+	return slices.DeleteFunc(tests, func(t test) bool { return t == quickest })
 }
 
 // A test enters the list above slowAbove seconds, and leaves it below quickBelow. Between the two it stays

@@ -36,7 +36,7 @@ func timings(hour time.Duration, lines ...string) *fstest.MapFile {
 
 func TestListFollowsTheTimings(t *testing.T) {
 	project := fstest.MapFS{
-		"x_test.go":        source("TestTwin"),
+		"x_test.go":        source("TestTwin", "TestQuick"),
 		"a/x_test.go":      source("TestTwin", "TestGotSlow", "TestGotQuick", "TestStaysOut", "TestStaysIn", "TestNotTimed", "TestGuarantee"),
 		"a/tagged_test.go": file("//go:build linux && integration", "func TestTagged(t *testing.T) {}"),
 		"nested/go.mod":    file("module nested"),
@@ -46,7 +46,6 @@ func TestListFollowsTheTimings(t *testing.T) {
 		"bin/test-all.times": timings(1, " TestTwin 3", "/a TestTwin 0", "/a TestGotSlow 0", "/a TestGotQuick 0.1", "/a TestStaysOut 0.7",
 			"/a TestStaysIn 0.7", "/a TestGuarantee 9", "/a TestTagged 9", "/a TestRemoved 9", "/nested TestNested 9"),
 		"bin/test.times": timings(2, "/a TestGotSlow 2"),
-		"bin/race.times": timings(3, "/a TestStaysIn 7"),
 	}
 
 	got, err := generate(project)
@@ -57,8 +56,31 @@ func TestListFollowsTheTimings(t *testing.T) {
 	}
 }
 
-func TestBadLinesAreNamed(t *testing.T) {
-	for name, want := range map[string]string{slowFile: slowFile + ":1: want a directory", "bin/test.times": "bin/test.times: \"TestAlone"} {
+func TestPackageOfSlowTestsKeepsOneInMakeTest(t *testing.T) {
+	for list, want := range map[string]string{
+		"":                 ". TestA\n",
+		". TestA\n. TestB": ". TestA\n",
+		". TestB":          ". TestB\n",
+	} {
+		got, err := generate(fstest.MapFS{
+			"x_test.go":      source("TestA", "TestB"),
+			guaranteeFile:    file(),
+			slowFile:         file(list),
+			"bin/test.times": timings(1, " TestA 3", " TestB 2"),
+		})
+
+		if err != nil || got != listHeader+"\n"+want {
+			t.Errorf("after %q: %v\n%s", list, err, got)
+		}
+	}
+}
+
+func TestBadInputIsNamed(t *testing.T) {
+	for name, want := range map[string]string{
+		slowFile:         slowFile + ":1: want a directory",
+		"bin/test.times": "bin/test.times: \"TestAlone",
+		"bin/test.log":   "no timings",
+	} {
 		project := fstest.MapFS{slowFile: file(), guaranteeFile: file()}
 		project[name] = file("TestAlone")
 
@@ -88,7 +110,7 @@ func TestProjectsListsAreCurrent(t *testing.T) {
 
 	for each := range slow {
 		if !slices.Contains(existing, each) || guarantees[each] {
-			t.Errorf("%s must not list %v; run make slow-tests", slowFile, each)
+			t.Errorf("%s must not list %v; run make test, and then make slow-tests", slowFile, each)
 		}
 	}
 

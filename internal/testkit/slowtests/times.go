@@ -10,17 +10,21 @@ import (
 
 const mainModule = "github.com/ringcache/ringcache"
 
-// timedRuns are the runs whose timings count. The others use -short, the race detector or larger sizes.
-var timedRuns = []string{"bin/test.times", "bin/test-rest.times", "bin/test-all.times"}
-
 // readTimes returns the seconds of each test in the newest run that has it. testreport writes the files.
 func readTimes(project fs.FS) (map[test]float64, error) {
+	files, err := fs.Glob(project, "bin/*.times")
+	if err != nil {
+		return nil, err
+	}
+
+	// Without timings, a slow test that was renamed would just drop out of the list.
+	if len(files) == 0 {
+		return nil, errors.New("there are no timings in bin/; run make test or make test-all first, without TESTFLAGS")
+	}
+
 	var runs []fs.FileInfo
-	for _, file := range timedRuns {
+	for _, file := range files {
 		info, err := fs.Stat(project, file)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
 		if err != nil {
 			return nil, err
 		}
