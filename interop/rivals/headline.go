@@ -24,8 +24,8 @@ var headlineRows = []struct {
 	period string
 }{
 	{[2]string{"Database queries a second, normal operation", "每秒数据库查询数：正常运行"}, meanLoads, peaceBefore},
-	{[2]string{"Queries a second, rolling restart", "每秒查询数：滚动重启"}, meanLoads, "rolling"},
-	{[2]string{"Queries a second, killed process", "每秒查询数：进程被强杀"}, meanLoads, "kill"},
+	{[2]string{"Database queries a second, rolling restart", "每秒数据库查询数：滚动重启"}, meanLoads, "rolling"},
+	{[2]string{"Database queries a second, killed process", "每秒数据库查询数：进程被强杀"}, meanLoads, "kill"},
 	{[2]string{"Failed requests, killed process", "失败的请求：进程被强杀"}, failed, "kill"},
 	{[2]string{"Failed requests, dead machine", "失败的请求：机器宕机"}, failed, "silent"},
 	{[2]string{"Requests slower than 20 ms, rolling restart", "超过 20 毫秒的请求：滚动重启"}, slow, "rolling"},
