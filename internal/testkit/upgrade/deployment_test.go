@@ -64,7 +64,8 @@ func deploy(t *testing.T, binary string) *deployment {
 	// already, and the plan to pin them there lists no move.
 	reply(t, d.vars["node"], "RING", "PIN", "0", d.vars["node"])
 	// Lists of what is being read would be empty at some moments and not at others.
-	t.Cleanup(proc.Watch(t.Context(), 100*time.Millisecond, func() { _, _ = ask(t.Context(), d.vars["node"], "GET", "{a}value") }))
+	first := d.vars["node"] // the tour adds to vars meanwhile
+	t.Cleanup(proc.Watch(t.Context(), 100*time.Millisecond, func() { _, _ = ask(t.Context(), first, "GET", "{a}value") }))
 	return d
 }
 
