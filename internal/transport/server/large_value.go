@@ -43,25 +43,31 @@ func (s *Session) waitsForValueBuffer(size int) bool {
 	srv.largeReplyLock <- struct{}{}
 	defer func() { <-srv.largeReplyLock }()
 
+	// A session that asks for its next value stays a reader while its last one is being sent.
 	srv.valueReaders = slices.DeleteFunc(srv.valueReaders, func(r valueReader) bool {
-		return r.session == s || r.session.transport.heavy() == 0
+		return r.session.transport.heavy() == 0 || (r.session == s && !s.transport.sending())
 	})
 
+	// With nobody to wait for, it takes its buffer even without room, so that the next reader waits for it.
+	alone := !slices.ContainsFunc(srv.valueReaders, func(r valueReader) bool { return r.session != s })
+
 	size += len(s.w.Buf)
-	if srv.budget.fits(size) && s.takeValueBuffer(size) {
+	if srv.budget.fits(size) && s.takeValueBuffer(size, alone) {
+		srv.valueReaders = slices.DeleteFunc(srv.valueReaders, func(r valueReader) bool { return r.session == s })
 		srv.valueReaders = append(srv.valueReaders, valueReader{session: s, since: time.Now()})
 		return false
 	}
 
-	return int64(size) <= srv.budget.limit && srv.someoneReadsAValue()
+	return int64(size) <= srv.budget.limit && s.anotherReadsAValue()
 }
 
-// takeValueBuffer moves the replies into a booked buffer of size bytes, if the entries can give the room.
-func (s *Session) takeValueBuffer(size int) bool {
+// takeValueBuffer moves the replies into a booked buffer of size bytes, if the entries can give the room
+// or anyway is set.
+func (s *Session) takeValueBuffer(size int, anyway bool) bool {
 	// Even a buffer that is used again needs its room: it was garbage until now. It is taken first, since
 	// asking for room may collect the garbage.
 	buf := s.srv.largePool.reuse(size)
-	if !s.askRoom(size) {
+	if !s.askRoom(size) && !anyway {
 		s.srv.largePool.put(buf)
 		return false
 	}
@@ -79,10 +85,15 @@ func (s *Session) takeValueBuffer(size int) bool {
 	return true
 }
 
-// someoneReadsAValue reports whether the memory of a large value will be free soon. largeReplyLock is held.
-func (s *Server) someoneReadsAValue() bool {
-	for i := range s.valueReaders {
-		r := &s.valueReaders[i]
+// anotherReadsAValue reports whether another session will soon free the memory of a large value.
+// largeReplyLock is held.
+func (s *Session) anotherReadsAValue() bool {
+	for i := range s.srv.valueReaders {
+		r := &s.srv.valueReaders[i]
+		if r.session == s {
+			continue
+		}
+
 		if !r.stalled && time.Since(r.since) > readerStall {
 			now := progress{r.session.transport.queued(), r.session.transport.acked()}
 			r.stalled = !now.after(r.at)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -57,6 +58,56 @@ func TestReadersOfALargeValueEachHeldACopy(t *testing.T) {
 
 		for _, c := range readers {
 			c.expect(value)
+		}
+	})
+}
+
+func TestReadersOfALargeValueAllWentAheadOnceOneHadNoRoom(t *testing.T) {
+	for _, tc := range []struct {
+		name string
+		room int64
+		more int // GETs that the first reader sends before it reads
+	}{
+		{"the second value of a pipeline", 3 << 20, 1},
+		{"the first value", 0, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			withValue(t, tc.room, func(t *testing.T, s *Server, get func() *peerConn, value string) {
+				first := get()
+				for range tc.more {
+					first.send("GET k\r\n")
+					synctest.Wait()
+				}
+				before := s.Stats().BufferBytes
+
+				var others []*peerConn
+				for range 8 {
+					others = append(others, get())
+				}
+				pass(readerStall / 2)
+				if grown := s.Stats().BufferBytes - before; grown > 1<<20 {
+					t.Errorf("the other readers hold %d bytes", grown)
+				}
+
+				first.expect(slices.Repeat([]string{value}, 1+tc.more)...)
+				for _, c := range others {
+					c.expect(value)
+				}
+			})
+		})
+	}
+}
+
+func TestClientsThatNeverReadDelayALargeValueOnlyOnce(t *testing.T) {
+	withValue(t, 0, func(t *testing.T, _ *Server, get func() *peerConn, value string) {
+		for range 20 {
+			get()
+		}
+
+		began := time.Now() // virtual time
+		get().expect(value)
+		if waited := time.Since(began); waited > 3*readerStall {
+			t.Errorf("the reader has waited for %s", waited)
 		}
 	})
 }
