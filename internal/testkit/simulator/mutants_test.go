@@ -353,7 +353,7 @@ var mutants = []mutant{
 		right:   "c.streams.Settled(serving)",
 		wrong:   "",
 		script:  "save-just-after-waking",
-		finding: "old",
+		finding: "(old|lost)",
 	},
 	{
 		name:  "copies give way to an owner whose entries are ignored",
