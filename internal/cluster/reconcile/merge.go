@@ -167,7 +167,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	h := History{Born: now}
 	for i := range branches {
 		b, f := &branches[i], &results[i]
-		h = h.withGapsOf(b, f, covered)
+		h = h.withGapsOf(b, f.Drop && !b.livesOnInCopies(branches, results), covered)
 		h.inherit(b, f, branches)
 	}
 	for _, t := range lost {
@@ -254,10 +254,10 @@ func (b *Branch) isOlderThan(o *Branch, now int64) bool {
 	return b.Born < o.Born || seasoned && b.untimed(now) && o.untimed(now)
 }
 
-// withGapsOf returns h with the gaps of a branch that are still open.
-func (h History) withGapsOf(b *Branch, f *Result, covered func(Term) bool) History {
+// withGapsOf returns h with the gaps of a branch that are still open. gone says that nothing is left of its entries.
+func (h History) withGapsOf(b *Branch, gone bool, covered func(Term) bool) History {
 	for _, g := range b.Gaps {
-		if f.Drop {
+		if gone {
 			g = g.cleared()
 		}
 		if !covered(g.Holder) && (g.Due != 0 || g.Holder.Process != 0) {

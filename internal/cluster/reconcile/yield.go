@@ -118,10 +118,7 @@ func (b *Branch) withoutHeard(missed *Missed, since int64) *Branch {
 
 // yieldCopies lets the copies of a gap go, except for those that clients have changed or renewed, and that are sound.
 func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
-	missed, exact := b.missedBy(g, branches)
-
-	// Kept copies may lack changes, so they only give way to those that are known.
-	sound := func(fingerprint uint32) bool { return (exact || g.kept()) && !missed(fingerprint) }
+	sound, exact := b.soundCopies(g, branches, map[*Branch]bool{})
 
 	only := map[uint32]bool{}
 	keep := func(fingerprint uint32) {
