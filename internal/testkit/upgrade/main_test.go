@@ -20,7 +20,7 @@ import (
 
 const (
 	oldest   = "cf9d9d1" // the first release
-	latest   = "0341ae5" // the last one, 0.1.0
+	latest   = "67b2cae" // the last one, 0.2.0
 	password = "of this test"
 	limit    = 3 * time.Minute // of every wait
 )
