@@ -79,6 +79,11 @@ func wantProduction(t *testing.T, recipe, command string, got map[string]string,
 		t.Fatalf("%s has only %v", file, want)
 	}
 
+	// A node without a proxy warns of a timeout, so only the proxy's file has it.
+	if got["proxy-addr"] != "" {
+		want["timeout"] = settingsOf(t, secretsOfARecipe, "ringcache", "proxy", "--config", repository+proxyFile)["timeout"]
+	}
+
 	for _, key := range free {
 		delete(got, key)
 		delete(want, key)

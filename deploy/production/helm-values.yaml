@@ -7,3 +7,4 @@ config:
   pubsub-counts: all
   # Each pod is also a proxy, so the service has one address for any Redis client.
   proxy-addr: ":6379"
+  timeout: 2500ms # of that proxy; proxy.yaml explains it
