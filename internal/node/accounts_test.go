@@ -85,7 +85,7 @@ func TestAccountOfCommands(t *testing.T) {
 
 // Counting allocates nothing.
 func TestAccountsAllocateNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // see allocationsOf
+	synctest.Test(t, func(t *testing.T) { // AllocsPerRun counts the whole process, and the chores of a running node allocate
 		n := alone(t, func(o *Options) { o.Diagnostics.SlotStats = true })
 		get, args := command.ByID(command.Get), [][]byte{[]byte("GET"), []byte("k")}
 		synctest.Wait()

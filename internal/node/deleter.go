@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -57,7 +58,7 @@ func (d Deleter) deleteOwn(name string) (int64, error) {
 	}
 
 	w := resp.Writer{Proto: 3}
-	d.n.execute(&request{ctx: d.n.ctx, cmd: command.ByID(command.Del), args: [][]byte{[]byte("del"), key}, db: db, w: &w, mayWait: true})
+	d.n.Do(d.n.ctx, dispatch.Call{DB: db, Cmd: command.ByID(command.Del), Args: [][]byte{[]byte("del"), key}}, &w)
 
 	v, err := parseReply(w.Buf)
 	return v.Int, cmp.Or(err, v.Err())

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
@@ -85,20 +86,14 @@ func (n *Node) listMembers(p *published) {
 	n.front.SetMembers(members)
 }
 
-// isProxy reports whether a session is one of the connections that the clients of a proxy share.
-func isProxy(s Session) bool {
-	session, ok := s.(*server.Session)
-	return ok && session.Ordered()
-}
-
 // noteKeyless precedes a command without keys that may publish. A proxy sends those to the owner of slot 0
 // by its own table, so they arrive here some time before or after the slot does.
 func (n *Node) noteKeyless(s Session) {
-	if n.front == nil || !isProxy(s) {
+	if n.front == nil || !dispatch.IsProxy(s) {
 		return
 	}
 
-	if st, view := openState(s), n.View().Hash(); st.keylessIn != view {
+	if st, view := notesOf(s), n.View().Hash(); st.keylessIn != view {
 		st.keylessIn = view
 		n.front.NoteTurn()
 	}

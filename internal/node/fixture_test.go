@@ -18,6 +18,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+
 // fakeSession is a session without a connection.
 type fakeSession struct {
 	attachment   any

@@ -138,10 +138,10 @@ func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Va
 func (n *Node) OwnerAddr(key string) string {
 	slot := ring.SlotString(key)
 	p := n.pub.Load()
-	if !ownedElsewhere(p, slot) {
+	if !p.routes.OwnedElsewhere(slot) {
 		return ""
 	}
-	return p.addrs[p.view.Owner(slot)]
+	return p.routes.Addrs[p.view.Owner(slot)]
 }
 
 // MaxValue is the size of the largest value that the node stores.

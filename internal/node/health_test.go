@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
 // reporter is membership that takes note of what it is told.
@@ -55,9 +56,11 @@ func TestDegradedIsReported(t *testing.T) {
 // and handshakes say nothing of that.
 func TestPingReachesTheData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		script := stuckScript{end: make(chan struct{})}
 		n := alone(t, func(o *Options) {
 			o.Engine.Shards, o.Engine.NoBackground = 1, true
 			o.Now = time.Now
+			o.Scripts = script
 		})
 		ping := func() string {
 			var w resp.Writer
@@ -67,15 +70,17 @@ func TestPingReachesTheData(t *testing.T) {
 		if got := ping(); got != "+PONG\r\n" {
 			t.Error(got)
 		}
+		go run(t, n, 2, "EVAL", "", "1", "k") // everybody knows that a script may take its time
+		synctest.Wait()
+		if got := ping(); got != "+PONG\r\n" {
+			t.Error(got)
+		}
+		close(script.end)
+		synctest.Wait()
 		tx, err := n.eng.Lock(0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.long.Add(1) // a script, of which everybody knows that it may take its time
-		if got := ping(); got != "+PONG\r\n" {
-			t.Error(got)
-		}
-		n.long.Add(-1)
 		n.health.pings.waiting.Add(maxPings)
 		if got := ping(); !strings.HasPrefix(got, "-RCBUSY") {
 			t.Error(got)
@@ -88,4 +93,17 @@ func TestPingReachesTheData(t *testing.T) {
 		}
 		tx.Unlock()
 	})
+}
+
+// stuckScript holds its slot until end is closed.
+type stuckScript struct {
+	exec.Scripts
+	end chan struct{}
+}
+
+func (stuckScript) Compile([]byte) {}
+
+func (s stuckScript) Run(r *exec.Script) {
+	<-s.end
+	r.W.Null()
 }

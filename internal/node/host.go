@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/stats"
 )
@@ -53,6 +54,9 @@ func (n wiring) openControl() service.Service {
 
 	return n.control
 }
+
+// Record records an event about this node.
+func (n *Node) Record(e event.Event) { n.control.Record(e) }
 
 // Introspect gives access to the node's figures.
 func (n *Node) Introspect() *introspect.Service { return n.introspect }

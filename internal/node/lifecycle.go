@@ -35,7 +35,7 @@ func (n *Node) Ready() error {
 	p := n.pub.Load()
 	i, ok := p.view.Index(n.id)
 	switch {
-	case !n.running.Load() || !ok || !p.isSelf(i) || p.view.Member(i).State == topology.Joining:
+	case !n.running.Load() || !ok || !p.routes.IsSelf(i) || p.view.Member(i).State == topology.Joining:
 		return errJoining
 	case p.view.Member(i).Presence() == 0:
 		return errWaiting

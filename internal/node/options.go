@@ -18,9 +18,6 @@ import (
 )
 
 const (
-	// serveWait is how long a request for a slot that this node is about to
-	// serve is held before it is answered with TRYAGAIN.
-	serveWait = time.Second
 	// keptViews is how many earlier Views are remembered to find who still
 	// serves a slot.
 	keptViews = 8

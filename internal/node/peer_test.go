@@ -1,13 +1,10 @@
 package node
 
 import (
-	"bytes"
 	"encoding/hex"
 	"strings"
 	"testing"
 
-	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -81,47 +78,6 @@ func TestReleaseCommand(t *testing.T) {
 				t.Error("slots were given up")
 			}
 		})
-	}
-}
-
-func TestForwardCommand(t *testing.T) {
-	n := alone(t, nil)
-	run(t, n, 2, "SET", "k", "v")
-	for _, tc := range []struct{ cmd, want string }{
-		{"GET k", "v"},
-		{"GET", "ERR cannot forward"},
-		{"NOPE k", "ERR cannot forward"},
-		{"DBSIZE", "ERR cannot forward a command without keys"},
-		{"PING", "ERR cannot forward"},
-		{"RC.PING", "ERR cannot forward"},
-		{"RC.FORWARD 00 GET k", "ERR cannot forward"},
-		{"MGET a b", errCrossSlot},
-	} {
-		t.Run(tc.cmd, func(t *testing.T) {
-			args := append([]string{"RC.FORWARD", "00"}, strings.Fields(tc.cmd)...)
-			if v := runAs(t, n, proven(topology.NodeID{9}), 2, args...); !strings.HasPrefix(v.Text(), tc.want) {
-				t.Errorf("%q", v.Text())
-			}
-		})
-	}
-	n.barrier.Retire()
-	if v := runAs(t, n, proven(topology.NodeID{9}), 2, "RC.FORWARD", "00", "GET", "k"); !strings.HasPrefix(v.Text(), replycode.NotServing) {
-		t.Errorf("not serving: %q", v.Text())
-	}
-}
-
-func TestForwardedRequestWaitedForAWorker(t *testing.T) {
-	n := alone(t, nil)
-	run(t, n, 2, "SET", "k", "1")
-
-	for line, want := range map[string]string{"GET k": "$1\r\n1\r\n", "SET other v": "+OK\r\n", "EVAL return 1 k": ""} {
-		var w resp.Writer
-		args := bytes.Fields([]byte("RC.FORWARD 00 " + line))
-
-		done := n.Exec(proven(topology.NodeID{9}), command.Lookup(args[0]), args, &w, false)
-		if done != (want != "") || string(w.Buf) != want {
-			t.Errorf("%s on the event loop: %q, done = %v", line, w.Buf, done)
-		}
 	}
 }
 

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
-	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -56,7 +56,7 @@ func (c *messageRelay) Register(r *service.Registry) {
 	r.LoopCommand(func(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, _ bool) bool {
 		if cmd.ID == command.Publish {
 			// Nothing else would tell a proxy that only publishes to turn to another node, before this one closes.
-			if c.n.draining.Load() && isProxy(s) && c.n.moved(s, 0, w) {
+			if c.n.draining.Load() && dispatch.IsProxy(s) && c.n.Moved(s, 0, w) {
 				return true
 			}
 			c.n.noteKeyless(s)
@@ -75,7 +75,7 @@ func (c *messageRelay) Register(r *service.Registry) {
 // publishCommand answers PUBLISH and SPUBLISH.
 func (c *messageRelay) publishCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
 	shard := cmd.ID == command.SPublish
-	if shard && c.n.moved(nil, ring.Slot(args[1]), w) {
+	if shard && c.n.Moved(nil, ring.Slot(args[1]), w) {
 		return
 	}
 	if shard && c.n.front != nil && !c.n.eng.Serving(ring.Slot(args[1])) { // the publisher is here before its slot
@@ -127,7 +127,7 @@ func (c *messageRelay) relay(channel, message []byte) {
 		return
 	}
 	for i := range p.view.Len() {
-		if m := p.view.Member(i); m.ID != p.self && !slices.Contains(p.returning, m.Addr()) {
+		if m := p.view.Member(i); m.ID != c.n.id && !slices.Contains(p.returning, m.Addr()) {
 			c.relayTo(m.Addr(), channel, message)
 		}
 	}
@@ -229,18 +229,6 @@ func (c *messageRelay) publishFromPeer(from topology.NodeID, _ *command.Command,
 	w.Int(int64(heard))
 }
 
-// KeepsShards returns the error for an SSUBSCRIBE whose channels belong to another node, or "".
-func (n *Node) KeepsShards(args [][]byte) (refusal string) {
-	slot, keys := exec.SlotOf(command.ByID(command.SSubscribe), args)
-	if keys == exec.CrossSlot && !n.o.Single {
-		return errCrossSlot
-	}
-	if p := n.pub.Load(); ownedElsewhere(p, slot) && !n.eng.Serving(slot) {
-		return movedError(p, slot)
-	}
-	return ""
-}
-
 // shardLoop ends the subscriptions to shard channels whose slot has left this
 // node. It ends with the node.
 func (c *messageRelay) shardLoop() {
@@ -248,7 +236,7 @@ func (c *messageRelay) shardLoop() {
 		changed := c.n.barrier.Changed() // before the look, so that no change is missed
 		c.n.front.LeaveShards(func(channel string) bool {
 			slot := ring.SlotString(channel)
-			return !c.n.eng.Serving(slot) && ownedElsewhere(c.n.pub.Load(), slot)
+			return !c.n.eng.Serving(slot) && c.n.pub.Load().routes.OwnedElsewhere(slot)
 		})
 		select {
 		case <-changed:

@@ -103,7 +103,7 @@ func TestPublish(t *testing.T) {
 	if got := n.KeepsShards([][]byte{[]byte("SSUBSCRIBE"), []byte("{a}1"), []byte("{a}2")}); got != "" {
 		t.Error(got)
 	}
-	if got := n.KeepsShards([][]byte{[]byte("SSUBSCRIBE"), []byte("a"), []byte("b")}); got != errCrossSlot {
+	if got := n.KeepsShards([][]byte{[]byte("SSUBSCRIBE"), []byte("a"), []byte("b")}); got != crossSlot {
 		t.Error(got)
 	}
 	// A slot on its way to this node keeps its listeners here.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -136,23 +137,23 @@ func (r *redirectStreak) add(view uint64, now int64) (stuck bool) {
 	return r.seconds >= stuckSeconds && now-r.first >= stuckFor.Milliseconds()
 }
 
-// noteRedirect records a MOVED to a session, which is nil for an embedded call.
-func (n *Node) noteRedirect(s Session, p *published) {
+// noteRedirect records a MOVED under the View with some hash. s is nil for an embedded call.
+func (n *Node) noteRedirect(s Session, view uint64) {
 	if s == nil || s.TriesAgain() {
 		return // the SDK and the proxy also reload their table when a node fails
 	}
-	if _, peer := s.Attachment().(*peerSession); peer {
+	if !dispatch.IsClient(s) {
 		return
 	}
 
-	streak := &openState(s).redirects
+	streak := &notesOf(s).redirects
 	if n.draining.Load() {
-		n.redirects.noteInDrain(s.Age(), streak.view != p.view.Hash())
-		n.redirects.told.Store(s.ID(), p.view.Hash())
+		n.redirects.noteInDrain(s.Age(), streak.view != view)
+		n.redirects.told.Store(s.ID(), view)
 	}
 
 	now := n.clock.Millis()
-	if !streak.add(p.view.Hash(), now) {
+	if !streak.add(view, now) {
 		return
 	}
 

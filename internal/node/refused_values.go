@@ -10,8 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -33,30 +31,13 @@ func (v *refusedValues) Register(r *service.Registry) {
 	}})
 }
 
-// ValueRefused notes a value that is too large; see server.Handler. s is nil for embedded calls
-// and forwarded commands.
-func (n *Node) ValueRefused(s Session, key string, size int64) {
-	slot := ring.SlotString(key)
-	tx, why := n.lock(slot, false)
-	if tx == nil && why == notServed && n.ctx.Err() == nil {
-		// The client is not redirected, so only this node can tell RING WHY.
-		tx = n.eng.LockAny(slot)
-	}
-	if tx != nil {
-		tx.Select(dbOf(s))
-		tx.Rejected([]byte(key), engine.CauseTooLarge)
-		tx.Unlock()
-	}
-	n.countRefused(s, dbOf(s), key, size)
-}
-
-// countRefused is the part of ValueRefused that takes no lock.
+// countRefused notes a value that is too large, and takes no lock. s is nil for embedded calls and forwarded commands.
 func (n *Node) countRefused(s Session, db dbkey.DB, key string, size int64) {
 	n.refusedValues.count.Add(1)
 	line := []any{"key", strings.Clone(key[:min(len(key), maxLoggedKey)]), "size", size, "limit", n.eng.MaxValue()}
 	var who controlapi.Refusal
 	if s != nil {
-		who = controlapi.Refusal{Client: fmt.Sprint(s.RemoteAddr()), ClientName: s.Name(), User: userOf(s)}
+		who = controlapi.Refusal{Client: fmt.Sprint(s.RemoteAddr()), ClientName: s.Name(), User: s.UserName()}
 		line = append(line, "client", who.Client, "client_name", who.ClientName)
 	}
 	n.hotspots.Refused(dbkey.NameString(db, key), size, who)

@@ -103,7 +103,7 @@ func (c *copies) displaceCopies(p *published) (waiting bool) {
 	belongHere := func(slot uint16, of handoff.Peer) bool {
 		var room [topology.MaxReplicas]int
 
-		return !unfed[of.ID] || slices.ContainsFunc(p.view.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
+		return !unfed[of.ID] || slices.ContainsFunc(p.view.Successors(room[:0], slot, topology.MaxReplicas), p.routes.IsSelf)
 	}
 	c.n.barrier.With(func(b *handoff.Barrier) { b.DisplaceCopies(belongHere) })
 
@@ -130,7 +130,7 @@ func (c *copies) planCopies(p *published) (again bool) {
 
 			TakesDeadlines: level.Has(feature.OfferedDeadlines),
 		})
-		if p.isSelf(i) {
+		if p.routes.IsSelf(i) {
 			placement.Self = i
 			v.PrepareSuccessors(i) // before locks are taken
 		}

@@ -19,7 +19,7 @@ func (c *copies) holdsCopies(owner handoff.Peer, slot uint16) bool {
 
 	var room [topology.MaxReplicas]int
 
-	return slices.ContainsFunc(p.view.Successors(room[:0], slot, c.n.o.Replicas), p.isSelf)
+	return slices.ContainsFunc(p.view.Successors(room[:0], slot, c.n.o.Replicas), p.routes.IsSelf)
 }
 
 // isSteady is handoff.RunnerOptions.Steady.

@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -39,7 +40,7 @@ func (n *Node) AdmitKeys() bool { return n.gate.UseKeys() }
 // AwaitKeys implements server.KeyGuard.
 func (n *Node) AwaitKeys(patient bool) bool {
 	if patient {
-		return n.gate.AwaitCheck(n.ctx, serveWait)
+		return n.gate.AwaitCheck(n.ctx, dispatch.ServeWait)
 	}
 
 	return n.gate.AwaitCheck(n.ctx, 0)

@@ -6,11 +6,9 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/node/browse"
 	"github.com/ringcache/ringcache/internal/node/service"
-	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
-	"github.com/ringcache/ringcache/stats"
 )
 
 // openServices is the list of a node's services. Their hooks are called in this order, and they stop
@@ -20,7 +18,7 @@ func (n *Node) openServices() {
 	add := n.services.Add
 
 	add(w)
-	add(service.Func(n.registerRequests))
+	add(service.Func(func(r *service.Registry) { r.Command(n.shutdownCommand, command.Shutdown) }))
 	add(service.Func(n.registerWallClock))
 	add(&admission{n: n})
 	add(&handovers{n: n})
@@ -47,6 +45,7 @@ func (n *Node) openServices() {
 	add(w.openProtect())
 	add(w.openCompression())
 	add(w.openHotspots())
+	add(w.openDispatcher())
 	add(browse.New(browse.Options{Addr: n.self.m.Addr(), Engine: n.eng, Members: w.asker, View: n.View}))
 }
 
@@ -83,30 +82,6 @@ func (n wiring) Register(r *service.Registry) {
 	}, command.RCRing)
 
 	r.Hook(service.Hooks{Run: n.shared.Run, Joined: n.shared.Fetch, Tick: n.conns.Prune})
-}
-
-// registerRequests registers what the node answers by itself, beside the commands of package exec.
-func (n *Node) registerRequests(r *service.Registry) {
-	r.Command(n.shutdownCommand, command.Shutdown)
-	r.LoopCommand(n.hotCopy, command.HotKeysCopy)
-	r.LoopCommand(n.watch, command.Watch)
-	r.LoopCommand(func(s Session, _ *command.Command, _ [][]byte, w *resp.Writer, _ bool) bool {
-		n.unwatch(s)
-		w.Simple("OK")
-		return true
-	}, command.Unwatch)
-
-	r.Hook(service.Hooks{
-		SessionClosed: func(s Session) {
-			n.Forget(s)
-			n.track.Closed(s.ID())
-			n.redirects.noteClosed(s.ID())
-		},
-		Figures: func(st *stats.Node, _ info.Selection) {
-			st.Clients.Watching = n.watches.sessions.Load()
-			st.Clients.WatchedKeys = n.watches.keys.Load()
-		},
-	})
 }
 
 // hookedSlots tells the services when the barrier changes a serving bit.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -127,7 +128,7 @@ func (n *Node) join(ctx context.Context) error {
 // awaitPeers waits until the members that were reached are in the View; they are
 // on their way.
 func (n *Node) awaitPeers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, serveWait)
+	ctx, cancel := context.WithTimeout(ctx, dispatch.ServeWait)
 	defer cancel()
 	await.Until(ctx, n.barrier.Changed, func() bool { return n.View().Len() > 1 })
 }

@@ -123,20 +123,6 @@ func (n *Node) finishMoves(ctx context.Context) {
 	}
 }
 
-// Refuses answers a command with an error, and says so, if it may write while the
-// cluster stops.
-func (n *Node) Refuses(cmd *command.Command, w *resp.Writer) bool {
-	return n.control.Frozen() && refuseWrite(cmd, w)
-}
-
-func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
-	write := cmd.MayWrite() && !cmd.Flags.Has(command.Internal)
-	if write {
-		w.Error("CLUSTERDOWN The cluster is stopping and only accepts read commands")
-	}
-	return write
-}
-
 // shutdownCommand executes SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. By itself it drains, like
 // SIGTERM. NOW hands the slots over without their entries. SAVE hands nothing over and keeps the
 // entries in the warm file; NOSAVE keeps none. As in Redis, success closes the connection.
@@ -173,7 +159,7 @@ func (n *Node) shutdownCommand(s Session, _ *command.Command, args [][]byte, w *
 			n.ForgetEntries()
 		}
 		n.log.Info("shutdown requested by a client")
-		n.Record(event.New(event.Shutdown).By(userOf(s)))
+		n.Record(event.New(event.Shutdown).By(s.UserName()))
 		s.CloseAfterReply()
 		n.shutdown("SHUTDOWN")
 		if seen["save"] {

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -29,4 +31,22 @@ func TestFreezeEndsWithoutASecondPhase(t *testing.T) {
 			t.Error("the stop was not given up")
 		}
 	})
+}
+
+func TestStoppingClusterRefusesEmbeddedWrites(t *testing.T) {
+	n, ctx := alone(t, func(o *Options) { o.OnShutdown = func(string) {} }), t.Context()
+	run(t, n, 2, "SET", "k", "1")
+	if why := runAs(t, n, proven(n.ID()), 2, "RC.RING", "FREEZE", "token", viewHash(n.View())).Text(); why != "" {
+		t.Fatal(why)
+	}
+	_, deleted := n.Delete(ctx, "k")
+	_, counted := n.Incr(ctx, "k", 1)
+	for i, err := range []error{deleted, counted, n.Set(ctx, "k", nil, 0), n.Touch(ctx, "k", time.Hour)} {
+		if !errors.Is(err, errs.ErrUnavailable) {
+			t.Errorf("embedded write %d: %v", i, err)
+		}
+	}
+	if v, err := n.Get(ctx, "k"); string(v) != "1" {
+		t.Errorf("reads must go on and find the old value: %q, %v", v, err)
+	}
 }

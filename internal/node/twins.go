@@ -5,10 +5,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/node/crossdc"
 	"github.com/ringcache/ringcache/internal/node/service"
-	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // This file connects the node with package crossdc.
@@ -54,17 +51,4 @@ func (n *Node) leaveTwins() {
 		n.twins.SetServing(slot, false)
 	}
 	n.twins.Leave()
-}
-
-// sampleReads reports some of the keys whose values a command is about to read. tx may be nil.
-func (n *Node) sampleReads(r *request, tx *engine.Txn) {
-	if r.cmd.ID.Is(command.ReadsValue | command.Script) {
-		var room [32]int
-		for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
-			if tx != nil && n.twins.Picks() {
-				tx.Select(r.db)
-				n.twins.Read(dbkey.Name(r.db, r.args[k]), tx.Has(r.args[k]))
-			}
-		}
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/replica"
+	"github.com/ringcache/ringcache/internal/node/dispatch"
 )
 
 // firstWaitCovers is how far a connection's first WAIT looks back at least. A pool or a shell script
@@ -22,12 +23,12 @@ type lastWait struct {
 // waitForCopies returns how many holders have stored the writes that a session asks about. s may be nil.
 func (c *copies) waitForCopies(ctx context.Context, s Session, enough int) int {
 	streams := c.streams
-	if s == nil || (stateOf(s) == nil && s.Attachment() != nil) { // an embedded call, or a peer
+	if s == nil || !dispatch.IsClient(s) { // an embedded call, or a peer
 		_, stored := streams.Wait(ctx, enough, streams.MarkAgo(firstWaitCovers))
 		return stored
 	}
 
-	st := openState(s)
+	st := notesOf(s)
 	if st.lastWait == nil {
 		first := streams.MarkAgo(max(s.Age(), firstWaitCovers))
 		st.lastWait = &lastWait{covered: first, next: first}

@@ -9,7 +9,6 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 const (
@@ -20,9 +19,6 @@ const (
 	// copyIdle is how long a copy is kept after it was last renewed.
 	copyIdle = 2 * time.Second
 )
-
-// NoCopy is the error for a HOTKEYS COPY that cannot be answered at once.
-const NoCopy = replycode.NoCopy + " this node has no fresh copy of the key; read it at its owner"
 
 // copies holds values of other nodes' keys at level 2. Reads renew them, and nobody invalidates
 // them: their age alone keeps the promise.

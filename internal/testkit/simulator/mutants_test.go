@@ -69,7 +69,7 @@ var mutants = []mutant{
 	},
 	{
 		name:    "a replica of any age answers",
-		file:    "../node/replica_read.go",
+		file:    "../node/dispatch/replica_read.go",
 		right:   "CurrentWithin(of, age)",
 		wrong:   "CurrentWithin(of, 100*age)",
 		script:  "replicas-fall-behind",
@@ -77,7 +77,7 @@ var mutants = []mutant{
 	},
 	{
 		name:    "a replica of any age answers after a restart",
-		file:    "../node/replica_read.go",
+		file:    "../node/dispatch/replica_read.go",
 		right:   "of.ID, cmp.Or(age,",
 		wrong:   "of.ID, 100*cmp.Or(age,",
 		script:  "replicas-fall-behind",
@@ -85,9 +85,9 @@ var mutants = []mutant{
 	},
 	{
 		name:    "a restart in place silences the replicas",
-		file:    "../node/replica_read.go",
-		right:   "all.Inherited(slot) || c.receiver",
-		wrong:   "c.receiver",
+		file:    "../node/dispatch/replica_read.go",
+		right:   "all.Inherited(slot) || d.cluster.Replicas",
+		wrong:   "d.cluster.Replicas",
 		script:  "replicas-fall-behind",
 		finding: "lost",
 	},

@@ -1,15 +1,12 @@
-package node
+package dispatch
 
 import (
-	"errors"
-	"fmt"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -62,7 +59,7 @@ func TestExecWithoutWaiting(t *testing.T) {
 }
 
 // tryTransact queues and executes commands as a loop does.
-func tryTransact(n *Node, s Session, lines ...string) (string, bool) {
+func tryTransact(n *Dispatcher, s Session, lines ...string) (string, bool) {
 	var q queue
 	w := resp.Writer{Proto: 2}
 	for i, line := range lines {
@@ -155,7 +152,8 @@ func TestHeldForLong(t *testing.T) {
 }
 
 func TestStoppingClusterRefusesEveryKindOfWrite(t *testing.T) {
-	n, s, ctx := alone(t, func(o *Options) { o.OnShutdown = func(string) {} }), &fakeSession{}, t.Context()
+	stopping := false
+	n, s := alone(t, func(p *Parts) { p.Guards.Stopping = func() bool { return stopping } }), &fakeSession{}
 	run(t, n, 2, "SET", "k", "1")
 	runAs(t, n, s, 2, "WATCH", "k")
 	var w resp.Writer
@@ -163,16 +161,14 @@ func TestStoppingClusterRefusesEveryKindOfWrite(t *testing.T) {
 	if cmd, args := queued.Command(0); !n.Admit(s, cmd, args, &w) {
 		t.Fatalf("%q", w.Buf)
 	}
-	peer := proven(n.ID())
-	if why := runAs(t, n, peer, 2, "RC.RING", "FREEZE", "token", fmt.Sprintf("%016x", n.View().Hash())).Text(); why != "" {
-		t.Fatal(why)
-	}
+	stopping = true
+	fromPeer, _ := forwarded(n, "INCR k", true)
 	n.Transact(s, queued, &w, false)
 	for name, reply := range map[string]string{
 		"queued before": string(w.Buf),
 		"queued after":  transact(t, n, &fakeSession{}, "INCR k"),
 		"direct":        run(t, n, 2, "INCR", "k").Text(),
-		"forwarded":     runAs(t, n, peer, 2, "RC.FORWARD", "0", "INCR", "k").Text(),
+		"forwarded":     fromPeer,
 	} {
 		if !strings.Contains(reply, "CLUSTERDOWN") {
 			t.Errorf("%s: %q", name, reply)
@@ -181,14 +177,7 @@ func TestStoppingClusterRefusesEveryKindOfWrite(t *testing.T) {
 	if stateOf(s).watch.Keys() != 0 {
 		t.Error("the refused EXEC has left its watch behind")
 	}
-	_, deleted := n.Delete(ctx, "k")
-	_, counted := n.Incr(ctx, "k", 1)
-	for i, err := range []error{deleted, counted, n.Set(ctx, "k", nil, 0), n.Touch(ctx, "k", time.Hour)} {
-		if !errors.Is(err, errs.ErrUnavailable) {
-			t.Errorf("embedded write %d: %v", i, err)
-		}
-	}
-	if v, err := n.Get(ctx, "k"); string(v) != "1" || transact(t, n, s, "GET k") != "*1\r\n$1\r\n1\r\n" {
-		t.Errorf("reads must go on and find the old value: %q, %v", v, err)
+	if got := transact(t, n, s, "GET k"); got != "*1\r\n$1\r\n1\r\n" {
+		t.Errorf("reads must go on and find the old value: %q", got)
 	}
 }

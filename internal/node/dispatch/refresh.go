@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"fmt"
@@ -10,7 +10,6 @@ import (
 	"unicode"
 
 	"github.com/ringcache/ringcache/internal/node/setting"
-	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // refreshHints make clients reload their slot table after an owner has died. Some, such as
@@ -38,6 +37,9 @@ func (g *refreshHints) begin(last uint64) {
 	g.round.Add(1)
 }
 
+// OwnerDied makes the sessions up to an ID reload their slot tables.
+func (d *Dispatcher) OwnerDied(lastSession uint64) { d.refreshHints.begin(lastSession) }
+
 // due reports whether the host may get a hint now, and records it if so.
 func (g *refreshHints) due(from net.Addr, now int64) bool {
 	var host netip.Addr
@@ -53,20 +55,6 @@ func (g *refreshHints) due(from net.Addr, now int64) bool {
 	return true
 }
 
-// ownerDied reports whether an owner in old is missing from now. A node that left gracefully owned
-// nothing by then.
-func ownerDied(old, now *topology.View) bool {
-	for i := range old.Len() {
-		if old.OwnedBy(i) == 0 {
-			continue
-		}
-		if _, ok := now.Index(old.Member(i).ID); !ok {
-			return true
-		}
-	}
-	return false
-}
-
 // owes reports whether a session has yet to get the hint of the latest round. Rounds never end, since a session may
 // be idle for hours. So whatever makes way for a hint must ask this, or one death would slow the node for good.
 func (g *refreshHints) owes(s Session) bool { return g.round.Load() != 0 && g.owesSession(s) }
@@ -78,8 +66,8 @@ func (g *refreshHints) owesSession(s Session) bool {
 	if st := stateOf(s); st != nil && (st.hinted >= g.round.Load() || st.watch.Keys() > 0) {
 		return false // a client that changes its connection would lose its watches
 	}
-	if _, peer := s.Attachment().(*peerSession); peer {
-		return false // it hears of Views by gossip
+	if !IsClient(s) {
+		return false // a peer hears of Views by gossip
 	}
 
 	// StackExchange.Redis would reconnect, and fail its commands in flight.
@@ -91,13 +79,13 @@ func (g *refreshHints) owesSession(s Session) bool {
 // Before version 7.2, redis-py takes the node that sends a MOVED for a replica from then on, and leaves it out of SCAN
 // and FLUSHALL; so does its fork valkey-py. Up to version 4 it has no name and no greeting, and neither has go-redis
 // up to 8. But go-redis writes its commands in small letters, and redis-py in capitals.
-func (n *Node) withholdsHint(r *request) bool {
+func (d *Dispatcher) withholdsHint(r *request) bool {
 	library := r.session.Library()
 
 	switch {
-	case n.o.RefreshHints == setting.HintsOff:
+	case d.settings.RefreshHints == setting.HintsOff:
 		return true
-	case n.o.RefreshHints == setting.HintsAll, r.session.TriesAgain(): // the SDK or the proxy
+	case d.settings.RefreshHints == setting.HintsAll, r.session.TriesAgain(): // the SDK or the proxy
 		return false
 	case library == "":
 		return unicode.IsUpper(rune(r.args[0][0]))
@@ -122,22 +110,22 @@ func redisPyTakesHints(version string) bool {
 }
 
 // hintRefresh answers a request for one of this node's slots with MOVED, for a session that is owed a hint.
-func (n *Node) hintRefresh(r *request) bool {
-	s, slot, round := r.session, r.slot, n.refreshHints.round.Load()
-	if n.withholdsHint(r) {
+func (d *Dispatcher) hintRefresh(r *request) bool {
+	s, slot, round := r.session, r.slot, d.refreshHints.round.Load()
+	if d.withholdsHint(r) {
 		openState(s).hinted = round
 		return false
 	}
 
-	p := n.pub.Load()
-	owner := p.view.Owner(slot)
-	if owner < 0 || !p.isSelf(owner) || !n.eng.Serving(slot) {
+	p := d.cluster.Routes()
+	owner := p.View.Owner(slot)
+	if owner < 0 || !p.IsSelf(owner) || !d.eng.Serving(slot) {
 		return false // it gets its MOVED from elsewhere, or waits
 	}
-	if !n.refreshHints.due(s.RemoteAddr(), n.clock.Millis()) {
+	if !d.refreshHints.due(s.RemoteAddr(), d.clock.Millis()) {
 		return false
 	}
 	openState(s).hinted = round
-	r.w.Error(movedError(p, slot))
+	r.w.Error(p.movedError(slot))
 	return true
 }

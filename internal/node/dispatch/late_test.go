@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"bytes"
@@ -37,19 +37,19 @@ func TestWriteThatWasLetInBeforeAStandstillRanAfterTheMerge(t *testing.T) {
 	const refusal = "TRYAGAIN this connection is older"
 	listsKeys := "redis.call('SCAN', 0) return redis.call('INCR', 'k')"
 
-	for name, write := range map[string]func(n *Node, s *overtakenSession) string{
-		"INCR": func(n *Node, s *overtakenSession) string { return runAs(t, n, s, 2, "INCR", "k").Text() },
-		"EVAL": func(n *Node, s *overtakenSession) string {
+	for name, write := range map[string]func(n *Dispatcher, s *overtakenSession) string{
+		"INCR": func(n *Dispatcher, s *overtakenSession) string { return runAs(t, n, s, 2, "INCR", "k").Text() },
+		"EVAL": func(n *Dispatcher, s *overtakenSession) string {
 			return runAs(t, n, s, 2, "EVAL", "return redis.call('INCR', KEYS[1])", "1", "k").Text()
 		},
-		"a script without keys": func(n *Node, s *overtakenSession) string {
+		"a script without keys": func(n *Dispatcher, s *overtakenSession) string {
 			return runAs(t, n, s, 2, "EVAL", listsKeys, "0").Text()
 		},
-		"a script between its two runs": func(n *Node, s *overtakenSession) string {
+		"a script between its two runs": func(n *Dispatcher, s *overtakenSession) string {
 			s.looks = 1
 			return runAs(t, n, s, 2, "EVAL", listsKeys, "1", "k").Text()
 		},
-		"EXEC": func(n *Node, s *overtakenSession) string {
+		"EXEC": func(n *Dispatcher, s *overtakenSession) string {
 			w := resp.Writer{Proto: 2}
 			incr := &queue{cmds: [][]string{{"INCR", "k"}}}
 			cmd, args := incr.Command(0)
@@ -61,7 +61,7 @@ func TestWriteThatWasLetInBeforeAStandstillRanAfterTheMerge(t *testing.T) {
 			return strings.Trim(string(w.Buf), "-\r\n")
 		},
 	} {
-		n := alone(t, func(o *Options) { o.Scripts = lua.New(nil) })
+		n := alone(t, func(p *Parts) { p.Env.Scripts = lua.New(nil) })
 
 		if reply := write(n, &overtakenSession{refusal: refusal}); reply != refusal || !run(t, n, 2, "GET", "k").IsNull() {
 			t.Errorf("%s on a replaced node: %q", name, reply)
@@ -89,7 +89,7 @@ func TestRestOfABatchIgnoredTheDoubt(t *testing.T) {
 func TestWriteThatWaitedForItsSlotWasToldToTryAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := alone(t, nil)
-		n.barrier.Retire()
+		n.eng.SetServing(ring.SlotString("k"), false)
 		s := &overtakenSession{refusal: server.RefusedForGood}
 
 		if reply := runAs(t, n, s, 2, "SET", "k", "v").Text(); reply != s.refusal {

@@ -1,12 +1,12 @@
-package node
+package dispatch
 
 import (
 	"bytes"
 	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/luavm"
@@ -27,7 +27,7 @@ func (s *numbered) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 
 // to the node that it asked, and the repetition is executed.
 func TestClientsHearOfADeadOwner(t *testing.T) {
 	now := time.Unix(1_000_000, 0)
-	n := alone(t, func(o *Options) { o.Now = func() time.Time { return now } })
+	n := alone(t, func(p *Parts) { p.Clock = selfcheck.NewClock(func() time.Time { return now }) })
 	old, young := &numbered{id: 3}, &numbered{id: 4}
 	if v := runAs(t, n, old, 2, "INCR", "k"); v.Int != 1 {
 		t.Fatalf("before: %q", v.Text())
@@ -52,17 +52,15 @@ func TestClientsHearOfADeadOwner(t *testing.T) {
 // The repetition of a command that got its MOVED may come by another session of
 // the same client: that is not answered by one more.
 func TestOneHostIsHintedOnceAtATime(t *testing.T) {
-	var later atomic.Int64 // the node's own goroutines look at the clock too
-	n := alone(t, func(o *Options) {
-		o.Now = func() time.Time { return time.Unix(1_000_000, 0).Add(time.Duration(later.Load())) }
-	})
+	now := time.Unix(1_000_000, 0)
+	n := alone(t, func(p *Parts) { p.Clock = selfcheck.NewClock(func() time.Time { return now }) })
 	a, b, other := &numbered{id: 1}, &numbered{id: 2}, &numbered{id: 3, host: 1}
 	n.refreshHints.begin(3)
 	hinted := func(s Session) bool { return runAs(t, n, s, 2, "INCR", "k").Kind == resp.Error }
 	if !hinted(a) || hinted(b) || !hinted(other) {
 		t.Error("want one hint for each of the two hosts")
 	}
-	later.Store(int64(hintInterval * time.Millisecond))
+	now = now.Add(hintInterval * time.Millisecond)
 	if hinted(a) || !hinted(b) || hinted(b) {
 		t.Error("later, want one for the other session of the first host")
 	}

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"fmt"
@@ -31,7 +31,7 @@ func (q *queue) Command(i int) (*command.Command, [][]byte) {
 }
 
 // transact queues and executes commands and shows what comes back.
-func transact(t *testing.T, n *Node, s Session, lines ...string) string {
+func transact(t *testing.T, n *Dispatcher, s Session, lines ...string) string {
 	t.Helper()
 	var q queue
 	for _, line := range lines {

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ import (
 	"github.com/ringcache/ringcache/lua"
 )
 
-func withScripts(t *testing.T, single bool, log *slog.Logger) *Node {
-	return alone(t, func(o *Options) { o.Scripts, o.Single, o.Standalone = lua.New(log), single, !single })
+func withScripts(t *testing.T, single bool, log *slog.Logger) *Dispatcher {
+	return alone(t, func(p *Parts) { p.Env.Scripts, p.Settings.Single = lua.New(log), single })
 }
 
 func wordsOf(words ...string) (args [][]byte) {
@@ -33,7 +33,7 @@ func wordsOf(words ...string) (args [][]byte) {
 }
 
 // onLoop offers a command as an event loop does.
-func onLoop(n *Node, words ...string) (reply string, done bool) {
+func onLoop(n *Dispatcher, words ...string) (reply string, done bool) {
 	args, w := wordsOf(words...), resp.Writer{Proto: 2}
 	done = n.Exec(&fakeSession{}, command.Lookup(args[0]), args, &w, false)
 	return string(w.Buf), done
@@ -41,7 +41,7 @@ func onLoop(n *Node, words ...string) (reply string, done bool) {
 
 // staysOnLoop offers a command with time to spare, since a busy machine or the race detector can
 // make any script long.
-func staysOnLoop(t *testing.T, n *Node, words ...string) string {
+func staysOnLoop(t *testing.T, n *Dispatcher, words ...string) string {
 	t.Helper()
 	defer func(usual time.Duration) { luavm.TrialTime = usual }(luavm.TrialTime)
 	luavm.TrialTime = time.Hour
@@ -211,7 +211,7 @@ func TestLimiterAllocates(t *testing.T) {
 }
 
 // evalAsServer offers a script to the loop, and then to a worker.
-func evalAsServer(t *testing.T, n *Node, script, key string) string {
+func evalAsServer(t *testing.T, n *Dispatcher, script, key string) string {
 	t.Helper()
 	run(t, n, 2, "SCRIPT", "LOAD", script)
 	got, done := onLoop(n, "EVAL", script, "1", key)
@@ -258,7 +258,7 @@ func TestKeyMissOfAScriptIsToldTwice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.track.SetEvents(events)
+	n.observers.Tracking.SetEvents(events)
 	var heard missCounter
 	n.eng.Listen(&heard)
 	got := evalAsServer(t, n, "redis.call('GET', KEYS[1]) return redis.call('INCR', 'undeclared')", "k")

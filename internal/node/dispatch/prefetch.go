@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -18,7 +18,7 @@ func (r *request) listsKeys() bool {
 // prefetchKeys starts loading the entries of a request that listsKeys. Its handler would wait for
 // memory twice for each key; this way the waits overlap. If span is nil, all keys are in r.slot.
 // Otherwise they are added to it, since their slots are at hand.
-func (n *Node) prefetchKeys(r *request, span *engine.Span) {
+func (d *Dispatcher) prefetchKeys(r *request, span *engine.Span) {
 	var slots [engine.MaxPrefetch]uint16
 	var keys [engine.MaxPrefetch][]byte
 
@@ -38,8 +38,8 @@ func (n *Node) prefetchKeys(r *request, span *engine.Span) {
 			continue
 		}
 		if span != nil && r.cmd.Flags.Has(command.Write) {
-			n.eng.PrefetchCounts(slots[:count])
+			d.eng.PrefetchCounts(slots[:count])
 		}
-		n.eng.PrefetchIn(r.db, slots[:count], keys[:count])
+		d.eng.PrefetchIn(r.db, slots[:count], keys[:count])
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"strconv"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestEveryKeyOfALongListReachesItsSlot(t *testing.T) {
-	n := alone(t, func(o *Options) { o.Single = true })
+	n := alone(t, func(p *Parts) { p.Settings.Single = true })
 	for _, count := range []int{2, engine.MaxPrefetch, engine.MaxPrefetch + 1, maxPrefetched + 50} {
 		mset := []string{"MSET"}
 		mget := []string{"MGET"}

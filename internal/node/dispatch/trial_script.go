@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -14,52 +14,52 @@ import (
 const maxTrialBytes = 64 << 10
 
 // tryScript is execute for a script that may not wait.
-func (n *Node) tryScript(r *request, keys exec.Keys) (done bool) {
+func (d *Dispatcher) tryScript(r *request, keys exec.Keys) (done bool) {
 	size := 0
 	for _, arg := range r.args {
 		size += len(arg)
 	}
-	if _, ok := n.o.Scripts.(exec.Trier); !ok || size > maxTrialBytes || n.transfer.Open() {
+	if _, ok := d.env.Scripts.(exec.Trier); !ok || size > maxTrialBytes || d.guards.Imports.Open() {
 		return false
 	}
-	if n.track.Wants(engine.OpMiss) { // a miss is told at once, and would be told again
+	if d.observers.Tracking.Wants(engine.OpMiss) { // a miss is told at once, and would be told again
 		return false
 	}
-	if keys == exec.OneSlot && n.refreshHints.owes(r.session) && n.hintRefresh(r) {
+	if keys == exec.OneSlot && d.refreshHints.owes(r.session) && d.hintRefresh(r) {
 		return true
 	}
 	r.trial = true
 	switch {
 	case keys == exec.NoKeys:
-		n.run(r, nil)
+		d.run(r, nil)
 		done = true
 	case keys == exec.OneSlot:
-		done = n.lockAndRun(r) == answered
-	case n.o.Single:
-		done = n.trySpanning(r)
+		done = d.lockAndRun(r) == answered
+	case d.settings.Single:
+		done = d.trySpanning(r)
 	}
 	return done && !r.gaveUp
 }
 
 // trySpanning is the trial of a script whose keys are in several slots.
-func (n *Node) trySpanning(r *request) (ran bool) {
-	span := n.spans.Get().(*engine.Span)
-	defer n.spans.Put(span)
-	tx := n.lockSpan(span, r.w, false, func() { includeKeys(span, r.cmd, r.args) })
+func (d *Dispatcher) trySpanning(r *request) (ran bool) {
+	span := d.spans.Get().(*engine.Span)
+	defer d.spans.Put(span)
+	tx := d.lockSpan(span, r.w, false, func() { includeKeys(span, r.cmd, r.args) })
 	if tx == nil {
 		return false
 	}
-	n.runProtected(r, tx)
+	d.runProtected(r, tx)
 	tx.Unlock()
 	return true
 }
 
 // compileScript compiles the source of an EVAL before its slot is locked. Running it reports any error.
-func (n *Node) compileScript(source []byte) {
-	if scripts, ok := n.o.Scripts.(interface{ Compile(source []byte) }); ok {
+func (d *Dispatcher) compileScript(source []byte) {
+	if scripts, ok := d.env.Scripts.(interface{ Compile(source []byte) }); ok {
 		scripts.Compile(source)
 		return
 	}
 
-	_, _ = n.o.Scripts.Load(source)
+	_, _ = d.env.Scripts.Load(source)
 }

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"context"
@@ -17,23 +17,23 @@ import (
 
 // importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
 // the lock meanwhile. It returns the lock again, or nil and the reason.
-func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
-	if r.session == nil && !r.mayWait && n.lacks(tx, r.slot, r.db, r.cmd, r.args) { // it was forwarded
+func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
+	if r.session == nil && !r.mayWait && d.lacks(tx, r.slot, r.db, r.cmd, r.args) { // it was forwarded
 		tx.Unlock()
 		return nil, mustWait
 	}
-	if r.session != nil && n.lacks(tx, r.slot, r.db, r.cmd, r.args) {
-		if n.deferImport(r.session, tx, r.cmd, r.args, r.w) {
+	if r.session != nil && d.lacks(tx, r.slot, r.db, r.cmd, r.args) {
+		if d.deferImport(r.session, tx, r.cmd, r.args, r.w) {
 			return nil, answered
 		}
 		if !r.mayWait {
 			return nil, mustWait
 		}
-		tx, _ = n.eng.Lock(r.slot)
+		tx, _ = d.eng.Lock(r.slot)
 	}
 	if tx != nil && r.mayWait {
 		var late bool
-		tx, late = n.fetchKeys(r.ctx, r.session, tx, r.db, r.cmd, r.args)
+		tx, late = d.fetchKeys(r.ctx, r.session, tx, r.db, r.cmd, r.args)
 		if late {
 			keysAreLate(r.slot, r.w)
 			return nil, answered
@@ -44,24 +44,24 @@ func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
 
 // fetchKeys chooses how long a command waits in pull. A client that repeats by itself does not
 // wait long, since other commands wait behind its own.
-func (n *Node) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
+func (d *Dispatcher) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
 	var timeout time.Duration
 	switch {
 	case s != nil && s.TriesAgain():
 		timeout = pullRetry
-	case n.needsKeys(tx.Slot(), cmd, args):
-		timeout = serveWait
+	case d.needsKeys(tx.Slot(), cmd, args):
+		timeout = ServeWait
 		if deadline, ok := ctx.Deadline(); ok {
 			timeout = max(min(timeout, time.Until(deadline)), 1)
 		}
 	}
-	return n.pull(tx, timeout, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, db, cmd, args) })
+	return d.pull(tx, timeout, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, db, cmd, args) })
 }
 
 // pull fetches keys from the previous owner. It unlocks the slot meanwhile and returns the lock
 // again, or nil if the slot has moved on or the keys are late. With a timeout of 0 nothing is
 // late: a key that does not come at once counts as absent.
-func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *engine.Txn, late bool) {
+func (d *Dispatcher) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *engine.Txn, late bool) {
 	var end time.Time
 	for slot := tx.Slot(); tx.Window() != 0; {
 		keys := lacks(nil, tx)
@@ -79,10 +79,10 @@ func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *en
 				<-time.After(pullRetry) // the call has failed
 			}
 		}
-		if w := n.transfer.Window(slot); w != nil {
-			n.transfer.Pull(w, keys, timeout)
+		if w := d.guards.Imports.Window(slot); w != nil {
+			d.guards.Imports.Pull(w, keys, timeout)
 		}
-		tx, _ = n.eng.Lock(slot)
+		tx, _ = d.eng.Lock(slot)
 		if tx == nil || timeout == 0 {
 			break
 		}
@@ -94,20 +94,20 @@ func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *en
 // round trip for each key. If its client repeats commands, the keys that this one lacks are
 // sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
 // enough. It ends the hold; false: nothing was done.
-func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	slot, firm := tx.Slot(), n.needsKeys(tx.Slot(), cmd, args)
-	keys, win := lacking(nil, tx, s.DB(), cmd, args), n.transfer.Window(slot)
+func (d *Dispatcher) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+	slot, firm := tx.Slot(), d.needsKeys(tx.Slot(), cmd, args)
+	keys, win := lacking(nil, tx, s.DB(), cmd, args), d.guards.Imports.Window(slot)
 	tx.Unlock()
 	if win == nil || !s.TriesAgain() || !win.Slow() {
 		return false
 	}
-	if n.transfer.Request(win, keys, firm) || firm {
+	if d.guards.Imports.Request(win, keys, firm) || firm {
 		keysAreLate(slot, w)
 		return true
 	}
-	tx, _ = n.lock(slot, false)
+	tx, _ = d.lock(slot, false)
 	if tx != nil {
-		n.under(s, dbOf(s), cmd, args, slot, tx, w)
+		d.under(s, dbOf(s), cmd, args, slot, tx, w)
 	}
 	return tx != nil
 }
@@ -135,8 +135,8 @@ func lacking(dst [][]byte, tx *engine.Txn, db dbkey.DB, cmd *command.Command, ar
 }
 
 // lacks tells whether there is any such key.
-func (n *Node) lacks(tx *engine.Txn, slot uint16, db dbkey.DB, cmd *command.Command, args [][]byte) bool {
-	if !n.transfer.Open() || n.transfer.Window(slot) == nil {
+func (d *Dispatcher) lacks(tx *engine.Txn, slot uint16, db dbkey.DB, cmd *command.Command, args [][]byte) bool {
+	if !d.guards.Imports.Open() || d.guards.Imports.Window(slot) == nil {
 		return false
 	}
 	var room [8][]byte
@@ -153,17 +153,17 @@ func decides(cmd *command.Command, args [][]byte) bool {
 // what no database has, and a read that missed a login on its way here would log the user out.
 //
 // Nor is there a miss for a collection or bitmap: an absent one reads as empty, and the application acts on that.
-func (n *Node) needsKeys(slot uint16, cmd *command.Command, args [][]byte) bool {
-	return decides(cmd, args) || (readOnly(cmd, args) && (n.o.KeepsCopies() || n.mayReadCollection(slot, cmd)))
+func (d *Dispatcher) needsKeys(slot uint16, cmd *command.Command, args [][]byte) bool {
+	return decides(cmd, args) || (readOnly(cmd, args) && (d.settings.KeepsCopies || d.mayReadCollection(slot, cmd)))
 }
 
 // mayReadCollection tells whether a read in a slot that is being imported may be about a collection.
-func (n *Node) mayReadCollection(slot uint16, cmd *command.Command) bool {
+func (d *Dispatcher) mayReadCollection(slot uint16, cmd *command.Command) bool {
 	switch cmd.Group {
 	case "hash", "set", "sorted-set", "list", "bitmap":
 		return true
 	case "generic", "server": // EXISTS, TYPE, TTL, DUMP and MEMORY USAGE take any type
-		w := n.transfer.Window(slot)
+		w := d.guards.Imports.Window(slot)
 		return w != nil && w.MayBringCollections()
 	}
 
@@ -172,14 +172,14 @@ func (n *Node) mayReadCollection(slot uint16, cmd *command.Command) bool {
 
 // prefetch sends for a key that a later command of a pipeline may lack, so that the commands
 // wait for the previous owner together instead of in turn.
-func (n *Node) prefetch(slot uint16, db dbkey.DB, key []byte) {
-	if w := n.transfer.Window(slot); w != nil {
-		if tx, _, _ := n.eng.TryLock(slot); tx != nil {
+func (d *Dispatcher) prefetch(slot uint16, db dbkey.DB, key []byte) {
+	if w := d.guards.Imports.Window(slot); w != nil {
+		if tx, _, _ := d.eng.TryLock(slot); tx != nil {
 			tx.Select(db)
 			lacks := tx.Untouched(key)
 			tx.Unlock()
 			if lacks {
-				n.transfer.Request(w, [][]byte{dbkey.Name(db, key)}, false)
+				d.guards.Imports.Request(w, [][]byte{dbkey.Name(db, key)}, false)
 			}
 		}
 	}
@@ -187,11 +187,11 @@ func (n *Node) prefetch(slot uint16, db dbkey.DB, key []byte) {
 
 // fetchForScript sends for the keys that a script has missed in another database, and replaces its
 // reply, which begins at mark. The script was undone, and its slot is still locked.
-func (n *Node) fetchForScript(r *request, names [][]byte, mark int) {
+func (d *Dispatcher) fetchForScript(r *request, names [][]byte, mark int) {
 	slot := r.slot
-	n.transfer.Background(func(context.Context) {
-		if w := n.transfer.Window(slot); w != nil {
-			n.transfer.Request(w, names, true)
+	d.guards.Imports.Background(func(context.Context) {
+		if w := d.guards.Imports.Window(slot); w != nil {
+			d.guards.Imports.Request(w, names, true)
 		}
 	})
 	r.w.Buf = r.w.Buf[:mark]
@@ -210,13 +210,13 @@ func keysAreLate(slot uint16, w *resp.Writer) {
 
 // importAll is pull for transactions. It returns nil if it has answered with an error or, with
 // again, if it would have to wait.
-func (n *Node) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lacks lack) (held *engine.Txn, again bool) {
+func (d *Dispatcher) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lacks lack) (held *engine.Txn, again bool) {
 	if !mayWait && tx.Window() != 0 && len(lacks(nil, tx)) > 0 {
 		tx.Unlock()
 		return nil, true
 	}
-	for late := false; tx != nil; tx = n.await(nil, slot, w) { // it has moved on already
-		held, late = n.pull(tx, serveWait, lacks)
+	for late := false; tx != nil; tx = d.await(nil, slot, w) { // it has moved on already
+		held, late = d.pull(tx, ServeWait, lacks)
 		if late {
 			keysAreLate(slot, w)
 		}
@@ -245,11 +245,4 @@ func lackingOf(t Transaction) lack {
 		}
 		return dst
 	}
-}
-
-// flushed follows a flush of this node: what it kept for others is gone, and it
-// takes nothing from before.
-func (n *Node) flushed() {
-	n.transfer.CloseAll()
-	n.barrier.Flushed()
 }

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"context"
@@ -21,28 +21,28 @@ import (
 // Telling them apart costs a write one atomic load, and no reading of the clock.
 
 // inDoubt tells whether r is a write that was let in before a standstill which has been noticed since.
-func (n *Node) inDoubt(r *request) bool {
+func (d *Dispatcher) inDoubt(r *request) bool {
 	if r.session != nil {
 		return r.session.InDoubt() && r.writes()
 	}
 
-	return n.gate.StoodSince(r.admitted) && r.writes()
+	return d.guards.Gate.StoodSince(r.admitted) && r.writes()
 }
 
 func (r *request) writes() bool { return r.cmd.MayWrite() || r.cmd.ID == command.Exec }
 
 // overtakes is inDoubt for a request that is about to take effect. If it says yes, the request must end without
 // a reply, and beginsAnew decides.
-func (n *Node) overtakes(r *request) bool {
-	r.overtaken = n.inDoubt(r)
+func (d *Dispatcher) overtakes(r *request) bool {
+	r.overtaken = d.inDoubt(r)
 
 	return r.overtaken
 }
 
 // beginsAnew follows each attempt at a request that may wait, whose reply begins at mark. If the request was
 // overtaken, it asks whether the node was replaced, and either refuses it or returns true.
-func (n *Node) beginsAnew(ctx context.Context, r *request, mark int) bool {
-	if !r.overtaken && !n.wouldSendLateWriteOn(ctx, r, mark) {
+func (d *Dispatcher) beginsAnew(ctx context.Context, r *request, mark int) bool {
+	if !r.overtaken && !d.wouldSendLateWriteOn(ctx, r, mark) {
 		return false
 	}
 
@@ -50,7 +50,7 @@ func (n *Node) beginsAnew(ctx context.Context, r *request, mark int) bool {
 	r.overtaken = false
 	r.w.Buf = r.w.Buf[:mark]
 
-	refusal := n.lateRefusal(r)
+	refusal := d.lateRefusal(r)
 	if refusal != "" {
 		r.w.Error(refusal)
 	}
@@ -60,26 +60,26 @@ func (n *Node) beginsAnew(ctx context.Context, r *request, mark int) bool {
 
 // wouldSendLateWriteOn tells whether a write from before a standstill has got MOVED or TRYAGAIN. Its client would
 // send it again, although the caller may have given it up long ago.
-func (n *Node) wouldSendLateWriteOn(ctx context.Context, r *request, mark int) bool {
+func (d *Dispatcher) wouldSendLateWriteOn(ctx context.Context, r *request, mark int) bool {
 	reply := r.w.Buf[mark:]
 	if len(reply) == 0 || reply[0] != '-' || !r.writes() {
 		return false
 	}
 
-	_ = n.gate.Wait(ctx) // until the standstill is noticed, unless the caller has no time left
+	_ = d.guards.Gate.Wait(ctx) // until the standstill is noticed, unless the caller has no time left
 
-	return n.inDoubt(r) && replycode.Classify(r.cmd, string(reply[1:len(reply)-2])).Repeatable()
+	return d.inDoubt(r) && replycode.Classify(r.cmd, string(reply[1:len(reply)-2])).Repeatable()
 }
 
 // lateRefusal waits for the verdict on a write in doubt. It returns the error to reply with, or "" if the write may run.
-func (n *Node) lateRefusal(r *request) string {
+func (d *Dispatcher) lateRefusal(r *request) string {
 	if r.session != nil {
 		return r.session.LateRefusal()
 	}
 
 	since := r.admitted
-	r.admitted = n.gate.Stamp()
-	if n.ReplacedWithin(r.ctx, n.gate.Age(since)) {
+	r.admitted = d.guards.Gate.Stamp()
+	if d.guards.ReplacedWithin(r.ctx, d.guards.Gate.Age(since)) {
 		return server.RefusedForGood
 	}
 
@@ -87,20 +87,20 @@ func (n *Node) lateRefusal(r *request) string {
 }
 
 // lockForExec is lockWithKeys for a transaction.
-func (n *Node) lockForExec(s Session, t Transaction, slot uint16, w *resp.Writer, mayWait bool) *engine.Txn {
+func (d *Dispatcher) lockForExec(s Session, t Transaction, slot uint16, w *resp.Writer, mayWait bool) *engine.Txn {
 	r := request{session: s, cmd: command.ByID(command.Exec), w: w}
 	mark := len(w.Buf)
 
 	for {
-		tx := n.lockWithKeys(s, slot, w, mayWait, lackingOf(t))
+		tx := d.lockWithKeys(s, slot, w, mayWait, lackingOf(t))
 		if tx != nil {
-			if !n.overtakes(&r) {
+			if !d.overtakes(&r) {
 				return tx
 			}
 			tx.Unlock()
 		}
 
-		if !mayWait || !n.beginsAnew(n.ctx, &r, mark) {
+		if !mayWait || !d.beginsAnew(d.ctx, &r, mark) {
 			return nil
 		}
 	}

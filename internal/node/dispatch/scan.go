@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"bytes"
@@ -43,11 +43,11 @@ func wantsType(args [][]byte) bool {
 
 // scanWithSlots is SCAN for a proxy, which must know that some node has answered for every slot.
 // The reply is the usual page, and a bitmap of the slots that it covers, from that of the cursor on.
-func (n *Node) scanWithSlots(r *request) {
+func (d *Dispatcher) scanWithSlots(r *request) {
 	var covered []byte
 	typed := wantsType(r.args)
 	r.w.Array(2)
-	exec.ScanBy(&exec.Call{Cmd: r.cmd, Args: r.args[:len(r.args)-1], W: r.w, Eng: n.eng, DB: r.db}, func(cursor uint64, count int, fn func([]byte, engine.Item)) uint64 {
+	exec.ScanBy(&exec.Call{Cmd: r.cmd, Args: r.args[:len(r.args)-1], W: r.w, Eng: d.eng, DB: r.db}, func(cursor uint64, count int, fn func([]byte, engine.Item)) uint64 {
 		ctx, cancel := context.WithTimeout(r.ctx, transfer.ListTimeout)
 		defer cancel()
 		first, at, began := cursor>>positionBits, cursor%(1<<positionBits), time.Now()
@@ -58,7 +58,7 @@ func (n *Node) scanWithSlots(r *request) {
 			case !typed:
 				fn(key, engine.Item{})
 			default:
-				if typ, found := n.typeOf(db, key); found {
+				if typ, found := d.typeOf(db, key); found {
 					fn(key, engine.Item{Type: typ})
 				}
 			}
@@ -68,13 +68,13 @@ func (n *Node) scanWithSlots(r *request) {
 			if i%8 == 0 {
 				covered = append(covered, 0)
 			}
-			if !n.eng.Serving(slot) {
+			if !d.eng.Serving(slot) {
 				continue
 			}
-			if count <= 0 || i > 0 && n.importing(slot) && time.Since(began) > listingTime {
+			if count <= 0 || i > 0 && d.importing(slot) && time.Since(began) > listingTime {
 				return uint64(slot) << positionBits
 			}
-			next, ok := n.scanSlot(ctx, r.db, slot, at, max(count, wholeSlot), typed, emit)
+			next, ok := d.scanSlot(ctx, r.db, slot, at, max(count, wholeSlot), typed, emit)
 			if ok {
 				covered[i/8] |= 1 << (i % 8)
 			}
@@ -90,30 +90,30 @@ func (n *Node) scanWithSlots(r *request) {
 // scanSlot lists the names of about count keys of a slot from a position on, and returns the next one, or 0 at
 // the end. Without ok, keys may be missing. It passes over a slot in which db has none. With fetch, the
 // keys of db that are still at a previous owner are brought here first.
-func (n *Node) scanSlot(ctx context.Context, db dbkey.DB, slot uint16, at uint64, count int, fetch bool, emit func(key []byte)) (next uint64, ok bool) {
-	if n.importing(slot) {
-		keys, err := n.transfer.List(ctx, slot)
-		if err == nil && fetch && !n.fetchListed(ctx, db, slot, keys) {
+func (d *Dispatcher) scanSlot(ctx context.Context, db dbkey.DB, slot uint16, at uint64, count int, fetch bool, emit func(key []byte)) (next uint64, ok bool) {
+	if d.importing(slot) {
+		keys, err := d.guards.Imports.List(ctx, slot)
+		if err == nil && fetch && !d.fetchListed(ctx, db, slot, keys) {
 			return 0, false
 		}
 		for _, key := range keys {
 			emit([]byte(key))
 		}
-		return 0, err == nil && n.eng.Serving(slot)
+		return 0, err == nil && d.eng.Serving(slot)
 	}
-	done := n.eng.CountInSlot(db, slot) == 0
+	done := d.eng.CountInSlot(db, slot) == 0
 	if !done {
-		next, done = n.eng.SlotKeys(slot, at, count, emit)
+		next, done = d.eng.SlotKeys(slot, at, count, emit)
 	}
-	if ok = n.eng.Serving(slot) && !n.importing(slot); done || !ok {
+	if ok = d.eng.Serving(slot) && !d.importing(slot); done || !ok {
 		next = 0
 	}
 	return next, ok
 }
 
 // typeOf returns the type of a key that is on this node.
-func (n *Node) typeOf(db dbkey.DB, key []byte) (typ engine.Type, found bool) {
-	tx := n.eng.LockAny(ring.Slot(key))
+func (d *Dispatcher) typeOf(db dbkey.DB, key []byte) (typ engine.Type, found bool) {
+	tx := d.eng.LockAny(ring.Slot(key))
 	defer tx.Unlock()
 	tx.Select(db)
 	stat, found := tx.Stat(key)
@@ -122,7 +122,7 @@ func (n *Node) typeOf(db dbkey.DB, key []byte) (typ engine.Type, found bool) {
 
 // fetchListed imports those of a slot's names that are in db, because a listing does not tell their
 // types. It reports false if some have not come in time; the next attempt need not fetch the others again.
-func (n *Node) fetchListed(ctx context.Context, db dbkey.DB, slot uint16, names []string) bool {
+func (d *Dispatcher) fetchListed(ctx context.Context, db dbkey.DB, slot uint16, names []string) bool {
 	for part := range slices.Chunk(names, fetchedAtOnce) {
 		args := [][]byte{[]byte("EXISTS")}
 		for _, name := range part {
@@ -133,9 +133,9 @@ func (n *Node) fetchListed(ctx context.Context, db dbkey.DB, slot uint16, names 
 		if len(args) == 1 {
 			continue
 		}
-		tx, _ := n.eng.Lock(slot)
+		tx, _ := d.eng.Lock(slot)
 		if tx != nil {
-			tx, _ = n.pull(tx, transfer.ListTimeout, func(dst [][]byte, tx *engine.Txn) [][]byte {
+			tx, _ = d.pull(tx, transfer.ListTimeout, func(dst [][]byte, tx *engine.Txn) [][]byte {
 				return lacking(dst, tx, db, command.ByID(command.Exists), args)
 			})
 		}

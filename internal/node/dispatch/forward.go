@@ -1,8 +1,9 @@
-package node
+package dispatch
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -22,31 +23,31 @@ import (
 // the client is redirected. If this node is about to take it over, the request is forwarded to the
 // previous owner, once per View, or waits. It is sent back only to a stand-in that has said that it
 // serves the slot, so redirects cannot loop.
-func (n *Node) elsewhere(r *request) (done bool) {
-	done = n.redirect(r) || n.askStandIn(r)
+func (d *Dispatcher) elsewhere(r *request) (done bool) {
+	done = d.redirect(r) || d.askStandIn(r)
 	if done || !r.mayWait {
 		return done
 	}
 	// The previous owner would run a script without its user's ACL rules.
 	mustRunHere := r.session != nil && r.cmd.ID.Is(command.Script) && r.session.Restricted()
 	var asked uint64 // hash of the View whose previous owners were asked
-	n.retry(r, func() bool {
-		for n.lockAndRun(r) != answered && !n.redirect(r) {
-			p := n.pub.Load()
-			if owner := p.view.Owner(r.slot); owner < 0 || !p.isSelf(owner) || asked == p.view.Hash() || mustRunHere {
+	d.retry(r, func() bool {
+		for d.lockAndRun(r) != answered && !d.redirect(r) {
+			p := d.cluster.Routes()
+			if owner := p.View.Owner(r.slot); owner < 0 || !p.IsSelf(owner) || asked == p.View.Hash() || mustRunHere {
 				return false
 			}
-			asked = p.view.Hash()
-			if n.answerFromCopy(r) { // the previous owner is gone
+			asked = p.View.Hash()
+			if d.answerFromCopy(r) { // the previous owner is gone
 				break
 			}
-			if r.writes() && n.gate.Wait(r.ctx) != nil {
+			if r.writes() && d.guards.Gate.Wait(r.ctx) != nil {
 				return false
 			}
-			if n.overtakes(r) { // the previous owner would take it for a new write
+			if d.overtakes(r) { // the previous owner would take it for a new write
 				break
 			}
-			if n.forward(r, p) {
+			if d.forward(r, p) {
 				invalidateReads(r)
 				break
 			}
@@ -57,15 +58,15 @@ func (n *Node) elsewhere(r *request) (done bool) {
 }
 
 // redirect answers a request for a slot that another node owns, from a replica or with MOVED.
-func (n *Node) redirect(r *request) bool {
-	p := n.pub.Load()
-	if !ownedElsewhere(p, r.slot) {
+func (d *Dispatcher) redirect(r *request) bool {
+	p := d.cluster.Routes()
+	if !p.OwnedElsewhere(r.slot) {
 		return false
 	}
-	if !n.readCopy(r) {
-		r.w.Error(movedError(p, r.slot))
+	if !d.readCopy(r) {
+		r.w.Error(p.movedError(r.slot))
 		if r.resumed == nil { // the session of a parked read has gone on meanwhile
-			n.noteRedirect(r.session, p)
+			d.observers.Redirected(r.session, p.View.Hash())
 		}
 	}
 	return true
@@ -73,16 +74,16 @@ func (n *Node) redirect(r *request) bool {
 
 // askStandIn answers ASK while a slot waits for a later step. That is for proxies and the SDK, whose callers would all
 // wait behind a forwarded request. Other clients may not keep the order of the commands that they repeat.
-func (n *Node) askStandIn(r *request) bool {
-	standIn, waits := n.barrier.StandInFor(r.slot)
+func (d *Dispatcher) askStandIn(r *request) bool {
+	standIn, waits := d.cluster.Barrier.StandInFor(r.slot)
 	if !waits || r.session == nil || !r.session.TriesAgain() {
 		return false
 	}
 
-	p := n.pub.Load()
-	i, member := p.view.Index(standIn)
+	p := d.cluster.Routes()
+	i, member := p.View.Index(standIn)
 	if member {
-		r.w.Error("ASK " + strconv.Itoa(int(r.slot)) + " " + p.addrs[i])
+		r.w.Error("ASK " + strconv.Itoa(int(r.slot)) + " " + p.Addrs[i])
 	}
 
 	return member
@@ -90,21 +91,21 @@ func (n *Node) askStandIn(r *request) bool {
 
 // await locks a slot, and waits for it while it changes its owner. It returns nil if it has
 // answered MOVED or TRYAGAIN.
-func (n *Node) await(s Session, slot uint16, w *resp.Writer) (tx *engine.Txn) {
-	n.retry(&request{ctx: n.ctx, session: s, slot: slot, w: w}, func() bool {
-		tx, _ = n.eng.Lock(slot)
-		return tx != nil || n.moved(s, slot, w)
+func (d *Dispatcher) await(s Session, slot uint16, w *resp.Writer) (tx *engine.Txn) {
+	d.retry(&request{ctx: d.ctx, session: s, slot: slot, w: w}, func() bool {
+		tx, _ = d.eng.Lock(slot)
+		return tx != nil || d.Moved(s, slot, w)
 	})
 	return tx
 }
 
-// retry calls attempt now and after each change of the barrier, until it succeeds. After serveWait,
+// retry calls attempt now and after each change of the barrier, until it succeeds. After ServeWait,
 // which it makes the deadline of r.ctx, it answers TRYAGAIN.
-func (n *Node) retry(r *request, attempt func() bool) {
-	ctx, cancel := context.WithTimeout(r.ctx, serveWait)
+func (d *Dispatcher) retry(r *request, attempt func() bool) {
+	ctx, cancel := context.WithTimeout(r.ctx, ServeWait)
 	defer cancel()
 	r.ctx = ctx
-	for changed := n.barrier.Changed(); !attempt(); changed = n.barrier.Changed() {
+	for changed := d.cluster.Barrier.Changed(); !attempt(); changed = d.cluster.Barrier.Changed() {
 		if !wait(ctx, r.session, changed) {
 			r.w.Error("TRYAGAIN slot " + strconv.Itoa(int(r.slot)) + " is changing its owner; repeat the command")
 			return
@@ -124,23 +125,23 @@ func wait(ctx context.Context, s Session, changed <-chan struct{}) bool {
 // forward sends a request to the previous owners of its slot, newest first, and appends the reply
 // of the first that still serves it. It returns false if none does. A write that was sent but not
 // answered is never repeated.
-func (n *Node) forward(r *request, p *published) bool {
+func (d *Dispatcher) forward(r *request, p *Routes) bool {
 	ctx, cmd, args, slot, w := r.ctx, r.cmd, r.args, r.slot, r.w
 	servers := p.servers(slot)
-	if n.barrier.Stepping() {
+	if d.cluster.Barrier.Stepping() {
 		servers = p.withStandIn(servers, slot)
 	}
 	if len(servers) == 0 {
 		return false
 	}
 	all := make([][]byte, 0, len(args)+4)
-	all = append(all, []byte("RC.FORWARD"), []byte(viewHash(p.view)))
+	all = append(all, []byte("RC.FORWARD"), []byte(fmt.Sprintf("%016x", p.View.Hash())))
 	if r.db != 0 {
 		all = append(all, []byte("SELECT"), []byte(r.db.String()))
 	}
 	req := resp.AppendCommand(nil, append(all, args...)...)
 	for i := range servers {
-		v, err := n.conns.CallAt(ctx, peer.Forwards, servers[i].ID, servers[i].Addr(), req)
+		v, err := d.cluster.Conns.CallAt(ctx, peer.Forwards, servers[i].ID, servers[i].Addr(), req)
 		if err != nil {
 			var le *respclient.Error
 			if errors.As(err, &le) && !le.Sent || readOnly(cmd, args) {
@@ -177,7 +178,7 @@ const errCannotForward = "ERR cannot forward this command"
 // forwarded answers RC.FORWARD <view hash> [SELECT <db>] <command> <args...>: it executes the
 // command if this node still serves the slot, and never passes it on. A worker would have to share its
 // processor with the move, so the event loop does what it can.
-func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+func (d *Dispatcher) forwarded(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
 	args = args[2:]
 	var db dbkey.DB
 	if len(args) > 2 && string(args[0]) == "SELECT" {
@@ -198,26 +199,26 @@ func (n *Node) forwarded(from topology.NodeID, _ *command.Command, args [][]byte
 		w.Error("ERR cannot forward a command without keys")
 	case keys == exec.CrossSlot:
 		w.Error(errCrossSlot)
-	case cmd.MayWrite() && n.views.tenures.isOut(from, n.View()): // it may have frozen with the write in its hands
+	case cmd.MayWrite() && d.cluster.HasLeft(from): // it may have frozen with the write in its hands
 		w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
-	case !n.Refuses(cmd, w):
-		return n.runForwarded(&request{ctx: n.ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: mayWait})
+	case !d.Refuses(cmd, w):
+		return d.runForwarded(&request{ctx: d.ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: mayWait})
 	}
 	return true
 }
 
-func (n *Node) runForwarded(r *request) (done bool) {
-	r.admitted = n.gate.Awake() // the server has let it in, so a closed gate means a standstill since
+func (d *Dispatcher) runForwarded(r *request) (done bool) {
+	r.admitted = d.guards.Gate.Awake() // the server has let it in, so a closed gate means a standstill since
 
 	switch {
 	case r.mayWait:
-		n.scripts.Fetch(n.scripts.Lacking(nil, r.cmd, r.args))
-		n.AwaitFresh()
+		d.cluster.Scripts.Fetch(d.cluster.Scripts.Lacking(nil, r.cmd, r.args))
+		_ = d.guards.Gate.Wait(d.ctx)
 
-		ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
+		ctx, cancel := context.WithTimeout(d.ctx, forwardedWait)
 		defer cancel()
 		r.ctx = ctx
-	case r.cmd.ID.Is(command.Script) || !n.gate.Passed() || n.protect.Ruled():
+	case r.cmd.ID.Is(command.Script) || !d.guards.Gate.Passed() || d.guards.Rules.Ruled():
 		return false
 	}
 
@@ -225,7 +226,7 @@ func (n *Node) runForwarded(r *request) (done bool) {
 	r.w.Proto = 3 // the sender converts the reply to its client's protocol
 	defer func() { r.w.Proto = proto }()
 
-	result := n.lockAndRun(r)
+	result := d.lockAndRun(r)
 	if result == mustWait && !r.mayWait && !r.overtaken {
 		return false
 	}
@@ -234,4 +235,16 @@ func (n *Node) runForwarded(r *request) (done bool) {
 	}
 
 	return true
+}
+
+// KeepsShards returns the error for an SSUBSCRIBE whose channels belong to another node, or "".
+func (d *Dispatcher) KeepsShards(args [][]byte) (refusal string) {
+	slot, keys := exec.SlotOf(command.ByID(command.SSubscribe), args)
+	if keys == exec.CrossSlot && !d.settings.Single {
+		return errCrossSlot
+	}
+	if p := d.cluster.Routes(); p.OwnedElsewhere(slot) && !d.eng.Serving(slot) {
+		return p.movedError(slot)
+	}
+	return ""
 }

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ func (s *ofLibrary) LibraryVersion() string { return s.version }
 
 func TestHintMadeRedisPyTakeOwnersForReplicas(t *testing.T) {
 	for _, mode := range []string{"", setting.HintsAll, setting.HintsOff} {
-		n := alone(t, func(o *Options) { o.RefreshHints = mode })
+		n := alone(t, func(p *Parts) { p.Settings.RefreshHints = mode })
 
 		for _, c := range []struct {
 			library, get string // with a version after a space

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -17,17 +17,17 @@ const (
 )
 
 // runWide runs a script that has asked for all slots.
-func (n *Node) runWide(r *request, hasKeys bool) outcome {
+func (d *Dispatcher) runWide(r *request, hasKeys bool) outcome {
 	r.wantsAll = false
 	// The SDK and the proxy hide the nodes from their callers, who would take a part for the whole.
 	if r.session == nil || r.session.TriesAgain() {
 		r.w.Error(errWideRouted)
 		return answered
 	}
-	n.long.Add(1)
-	defer n.long.Add(-1)
-	span := n.spans.Get().(*engine.Span)
-	defer n.spans.Put(span)
+	d.long.Add(1)
+	defer d.long.Add(-1)
+	span := d.spans.Get().(*engine.Span)
+	defer d.spans.Put(span)
 	tx, err := span.LockAll()
 	if err != nil {
 		r.w.Error("LOADING the node is stopping")
@@ -35,24 +35,24 @@ func (n *Node) runWide(r *request, hasKeys bool) outcome {
 	}
 	defer tx.Unlock()
 	switch {
-	case n.overtakes(r):
+	case d.overtakes(r):
 		return r.putOff()
-	case hasKeys && !n.eng.Serving(r.slot):
+	case hasKeys && !d.eng.Serving(r.slot):
 		return notServed
-	case n.transfer.Open():
+	case d.guards.Imports.Open():
 		r.w.Error(errWideImport)
 	default:
-		n.runProtected(r, tx)
+		d.runProtected(r, tx)
 	}
 	return answered
 }
 
 // runQueued runs a command of a transaction that holds a slot. A proxy's script without keys is undone if it lists keys, so
 // that the proxy can run it on each node.
-func (n *Node) runQueued(r *request, tx *engine.Txn) {
-	r.mayWiden = r.cmd.ID.Is(command.Script) && !r.cmd.HasKeys(r.args) && isProxy(r.session)
+func (d *Dispatcher) runQueued(r *request, tx *engine.Txn) {
+	r.mayWiden = r.cmd.ID.Is(command.Script) && !r.cmd.HasKeys(r.args) && IsProxy(r.session)
 
-	n.run(r, tx)
+	d.run(r, tx)
 	if r.wantsAll {
 		r.w.Error(errWideRouted)
 	}

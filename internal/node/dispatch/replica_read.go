@@ -1,16 +1,18 @@
-package node
+package dispatch
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
+	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 // readCopy is answerFromCopy for a client that has asked for copies.
-func (n *Node) readCopy(r *request) bool {
-	return r.session != nil && (r.session.ReadOnly() || r.replicaAge() > 0) && n.answerFromCopy(r)
+func (d *Dispatcher) readCopy(r *request) bool {
+	return r.session != nil && (r.session.ReadOnly() || r.replicaAge() > 0) && d.answerFromCopy(r)
 }
 
 // replicaAge is by how many ms a copy that answers may be behind; 0: there is no limit.
@@ -24,30 +26,30 @@ func (r *request) replicaAge() int64 {
 
 // answerFromCopy executes a command that only reads on the copies of its slot, if they are the latest
 // and have all keys: what a copy lacks, the owner may have. Otherwise it does nothing.
-func (n *Node) answerFromCopy(r *request) bool {
+func (d *Dispatcher) answerFromCopy(r *request) bool {
 	if r.cmd.ID.Is(command.Script) || !readOnly(r.cmd, r.args) {
 		return false
 	}
 
-	all := n.barrier.Copies()
+	all := d.cluster.Barrier.Copies()
 	of, ok := all.Of(r.slot)
 	if !ok {
 		return false
 	}
 	inherited := all.Inherited(r.slot)
-	latest, last := n.copies.isLatest(of, r.slot)
+	latest, last := d.isLatest(of, r.slot)
 	age := r.replicaAge()
 	if age > 0 {
-		latest = latest && n.copies.receiver.CurrentWithin(of, age)
+		latest = latest && d.cluster.Replicas.CurrentWithin(of, age)
 		last = false // the client takes this node for a replica, which knows of no absence
 	}
 	fed := latest && (!inherited || last)
-	if !fed && !n.copies.bridgesRestart(of, r.slot, age) {
+	if !fed && !d.bridgesRestart(of, r.slot, age) {
 		return false
 	}
 
 	var room [32]int
-	tx := n.eng.LockAny(r.slot)
+	tx := d.eng.LockAny(r.slot)
 	tx.Select(r.db)
 	bridging := inherited && !fed && all.Inherited(r.slot)
 	has := bridging || (tx.IsReplica() && (last || !all.Reserve(r.slot)))
@@ -59,8 +61,8 @@ func (n *Node) answerFromCopy(r *request) bool {
 		return false
 	}
 
-	n.under(r.session, r.db, r.cmd, r.args, r.slot, tx, r.w)
-	n.copies.reads.add(r.session)
+	d.under(r.session, r.db, r.cmd, r.args, r.slot, tx, r.w)
+	d.copyReads.add(r.session)
 
 	return true
 }
@@ -68,32 +70,54 @@ func (n *Node) answerFromCopy(r *request) bool {
 // bridgesRestart tells whether copies are what the slot's owner had when it stopped, at most age ms ago.
 // Its next process holds its clients until it has all slots, so only the copies can answer. They need a limit
 // even if the client has set none: that process may begin to serve and fail to tell this node.
-func (c *copies) bridgesRestart(of handoff.Peer, slot uint16, age int64) bool {
-	all := c.n.barrier.Copies()
-	owner := c.n.View().OwnerMember(slot)
+func (d *Dispatcher) bridgesRestart(of handoff.Peer, slot uint16, age int64) bool {
+	all := d.cluster.Barrier.Copies()
+	owner := d.cluster.Routes().View.OwnerMember(slot)
 	if owner == nil || owner.ID != of.ID || all.Lagging(slot) {
 		return false
 	}
 
-	stopped := all.Inherited(slot) || c.receiver.SealedBy(of)
+	stopped := all.Inherited(slot) || d.cluster.Replicas.SealedBy(of)
 
-	return stopped && c.receiver.SealedWithin(of.ID, cmp.Or(age, respclient.MaxReplicaAge.Milliseconds()))
+	return stopped && d.cluster.Replicas.SealedWithin(of.ID, cmp.Or(age, respclient.MaxReplicaAge.Milliseconds()))
 }
 
 // isLatest tells whether a copy of a process is of what was served last: the process is
 // the owner of the slot, or it is gone and this node is to take over. As long as the copy
 // is here, nobody whom this node knows has opened the slot (replica/DESIGN.md). In the second case it
 // is all that is left: what it lacks is absent, now and when the slot is opened.
-func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
-	p := c.n.pub.Load()
-	owner := p.view.OwnerMember(slot)
+func (d *Dispatcher) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
+	p := d.cluster.Routes()
+	owner := p.View.OwnerMember(slot)
 	switch {
 	case owner == nil:
 		return false, false
-	case owner.ID == c.n.id:
-		i, in := p.view.Index(of.ID)
-		last = (!in || p.view.Member(i).Boot != of.Boot) && !c.n.barrier.Copies().Lagging(slot)
+	case owner.ID == p.Self.ID:
+		i, in := p.View.Index(of.ID)
+		last = (!in || p.View.Member(i).Boot != of.Boot) && !d.cluster.Barrier.Copies().Lagging(slot)
 		return last, last
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false
+}
+
+// copyReads counts the reads that copies have answered, on a cache line for each lane of sessions.
+type copyReads [server.MaxLoops]struct {
+	n atomic.Uint64
+	_ [56]byte
+}
+
+func (r *copyReads) add(s Session) {
+	lane := 0
+	if s != nil {
+		lane = s.Lane()
+	}
+	r[lane].n.Add(1)
+}
+
+// CopyReads counts the reads that copies have answered.
+func (d *Dispatcher) CopyReads() (all uint64) {
+	for i := range d.copyReads {
+		all += d.copyReads[i].n.Load()
+	}
+	return all
 }

@@ -1,4 +1,4 @@
-package node
+package dispatch
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -24,8 +25,8 @@ func repeatable(t testing.TB, line string, mayWait bool) func() {
 
 var hotCommands = []string{"GET k", "GET absent", "SET k value", "MGET k k", "MGET {k}1 {k}2 {k}3", "INCR n", "WATCH k"}
 
-// allocationsOf counts those of one call of what prepare returns. AllocsPerRun counts the whole process, and the chores
-// of a running node allocate. So this waits until the node has started up, and keeps its clock from moving.
+// allocationsOf counts those of one call of what prepare returns. AllocsPerRun counts the whole process, so this waits
+// until all other goroutines rest, and keeps their clock from moving.
 func allocationsOf(t *testing.T, prepare func(*testing.T) func()) (allocations float64) {
 	synctest.Test(t, func(t *testing.T) {
 		call := prepare(t)
@@ -49,9 +50,10 @@ func TestRequestsAllocateNothing(t *testing.T) {
 // While all nodes start, keys of a class are read under the lock. Only a refusal may allocate.
 func TestHitsAllocateNothingWhileAllNodesStart(t *testing.T) {
 	allocations := allocationsOf(t, func(t *testing.T) func() {
-		n := alone(t, func(o *Options) { o.KeyClasses = []string{"sessions high k*"} })
+		n := alone(t, nil)
+		declareClass(t, n, "sessions high k*")
 		run(t, n, 2, "SET", "k", "value")
-		n.startOfAll.Store(&handoff.Start{Since: n.eng.Now(), Until: n.eng.Now() + 1000, Awaiting: true})
+		n.guards.StartOfAll.Store(&handoff.Start{Since: n.eng.Now(), Until: n.eng.Now() + 1000, Awaiting: true})
 
 		session := &fakeSession{}
 		w := &resp.Writer{Proto: 2}
@@ -82,4 +84,12 @@ func BenchmarkExec(b *testing.B) {
 			}
 		})
 	}
+}
+
+func declareClass(t *testing.T, n *Dispatcher, line string) {
+	class, err := keyclass.Parse(line)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.eng.SetKeyClasses([]keyclass.Class{class})
 }

@@ -1,0 +1,65 @@
+package dispatch
+
+import (
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/storage/exec"
+)
+
+// Databases is part of server.Selector.
+func (d *Dispatcher) Databases() int { return d.settings.Databases }
+
+// Unusable is part of server.Selector.
+func (d *Dispatcher) Unusable(db dbkey.DB) string {
+	if older := d.cluster.Routes().Features.Lacking(feature.Databases); db != 0 && older != "" {
+		return exec.OlderMemberError(older)
+	}
+	return ""
+}
+
+// flushes counts the flushes of any or all databases.
+func (d *Dispatcher) flushes() uint64 { return d.eng.Flushes() + d.eng.DBFlushes() }
+
+// flush runs FLUSHALL or FLUSHDB on a member of a cluster.
+func (d *Dispatcher) flush(r *request) {
+	switch {
+	case !exec.ValidFlush(r.args):
+		d.run(r, nil)
+		return
+	case r.cmd.ID == command.FlushAll || d.settings.Databases == 1:
+		d.run(r, nil)
+		d.flushed()
+	default:
+		// Imports go on, for the other databases. The engine bars this one from those that are open,
+		// and the barrier, which is told first, from those that open later.
+		d.cluster.Barrier.FlushingDB(r.db)
+		alone := d.eng.Keyspace(nil).In(r.db).Alone()
+		d.run(r, nil)
+		if alone { // no copy is left, so the owners may as well begin anew
+			d.cluster.Barrier.DropCopies(func(uint16, handoff.Peer) bool { return false })
+		}
+	}
+}
+
+// recordFlush records FLUSHALL or FLUSHDB, unless its reply, which begins at from, is an error.
+func (d *Dispatcher) recordFlush(r *request, from int) {
+	if from < len(r.w.Buf) && r.w.Buf[from] != '-' {
+		what := strings.ToUpper(r.cmd.Name)
+		if r.cmd.ID == command.FlushDB && r.db != 0 {
+			what += " " + r.db.String()
+		}
+		d.observers.Record(event.New(event.Flushed, what).By(userOf(r.session)))
+	}
+}
+
+// flushed follows a flush of this node: what it kept for others is gone, and it
+// takes nothing from before.
+func (d *Dispatcher) flushed() {
+	d.guards.Imports.CloseAll()
+	d.cluster.Barrier.Flushed()
+}

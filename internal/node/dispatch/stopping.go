@@ -1,0 +1,20 @@
+package dispatch
+
+import (
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// Refuses answers a command with an error, and says so, if it may write while the
+// cluster stops.
+func (d *Dispatcher) Refuses(cmd *command.Command, w *resp.Writer) bool {
+	return d.guards.Stopping() && refuseWrite(cmd, w)
+}
+
+func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
+	write := cmd.MayWrite() && !cmd.Flags.Has(command.Internal)
+	if write {
+		w.Error("CLUSTERDOWN The cluster is stopping and only accepts read commands")
+	}
+	return write
+}
