@@ -164,8 +164,7 @@ func (b *backing) shrink(n int) (was int) {
 // reserved stays so, and is only not resident any more.
 func (b *backing) release(chunk, n int, chunkShift uint8) {
 	at, size := int64(chunk)<<chunkShift, int64(n)<<chunkShift
-	// If it fails the memory stays taken, which harms nobody but the gauges.
-	_ = unix.Madvise(b.regions[0][at:at+size], unix.MADV_DONTNEED)
+	b.giveBack(b.regions[0][at : at+size])
 	if b.file != nil && chunk >= b.reserved {
 		b.file.Punch(FileHead+at, size)
 	}
@@ -177,8 +176,20 @@ func (b *backing) discard(off uint64, n int) {
 	page := uint64(unix.Getpagesize())
 	first := (off + page - 1) &^ (page - 1)
 	if end := (off + uint64(n)) &^ (page - 1); end > first {
-		_ = unix.Madvise(b.regions[0][first:end], unix.MADV_DONTNEED)
+		b.giveBack(b.regions[0][first:end])
 	}
+}
+
+// giveBack returns whole pages to the system. If that fails the memory stays taken, which harms nobody but the gauges.
+//
+// A part of a huge page that is merely unmapped is no longer resident, but stays charged to the cgroup until the
+// kernel is short of memory and splits the page. Containers are judged by that charge. MADV_COLD splits it now.
+func (b *backing) giveBack(pages []byte) {
+	if b.file == nil {
+		_ = unix.Madvise(pages, unix.MADV_COLD)
+	}
+
+	_ = unix.Madvise(pages, unix.MADV_DONTNEED)
 }
 
 // close gives all memory back. What is left are addresses, at which a reader
