@@ -136,7 +136,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	}
 	var limit cpuLimit
 	cpus := limit.read()
-	for _, text := range append(c.Warnings(), c.Overrides...) {
+	for _, text := range slices.Concat(c.Warnings(), c.DiscoveryWarnings(ctx), c.Overrides) {
 		o.Logger.Warn(text)
 	}
 	var ops *adminhttp.Server

@@ -62,6 +62,9 @@ func checkUpstream(ctx context.Context, name string, keys setting.Upstream) erro
 // startAdmin starts the admin listener of a node, on the inherited socket if there is one.
 func startAdmin(c *config.Config, self *inplace.Process) (*adminhttp.Server, error) {
 	o := adminhttp.Options{Addr: c.Admin, Pprof: c.AdminPprof, TLS: c.AdminTLS, Logger: c.Options.Logger}
+	if c.Options.Discovery != nil {
+		o.OthersListed = c.OthersListed
+	}
 	if inherited := self.Listener(inplace.Admin); inherited != nil {
 		o.Listen = func(string) (net.Listener, error) { return inherited, nil }
 	}

@@ -58,6 +58,8 @@ type Options struct {
 	Listen func(addr string) (net.Listener, error)
 	// TLS accepts HTTPS beside HTTP on the same port, with Cluster.Certificate.
 	TLS bool
+	// OthersListed asks the node's discovery whether it lists any other node. It is nil without a discovery.
+	OthersListed func(context.Context) (bool, error)
 	// Logger receives what an operator should know. Default slog.Default().
 	Logger *slog.Logger
 }
@@ -69,6 +71,7 @@ type Server struct {
 	http   *http.Server
 	mux    listedMux
 	source atomic.Pointer[Source]
+	alone  solitude
 	refill refill
 	pause  rolloutPause
 	proxy  atomic.Pointer[Proxy]
@@ -90,6 +93,7 @@ func Start(o Options) (*Server, error) {
 		host = "127.0.0.1"
 	}
 	s := &Server{log: o.Logger}
+	s.alone.othersListed = o.OthersListed
 	if s.log == nil {
 		s.log = slog.Default()
 	}
@@ -130,7 +134,10 @@ func Start(o Options) (*Server, error) {
 }
 
 // Attach names the node that is told about from now on.
-func (s *Server) Attach(src Source) { s.source.Store(&src) }
+func (s *Server) Attach(src Source) {
+	s.alone.begin(time.Now())
+	s.source.Store(&src)
+}
 
 // Addr is the address that is listened on.
 func (s *Server) Addr() string { return s.addr.String() }
@@ -165,10 +172,7 @@ func (s *Server) routes(profiles bool) http.Handler {
 		}
 		err = s.ready()
 		if src := s.source.Load(); err == nil && src != nil && r.URL.Query().Has("refilled") {
-			err = s.refill.check(*src)
-			if err == nil && wanted.pause > 0 {
-				err = s.pause.check(*src, wanted, time.Now())
-			}
+			err = s.readyInRollout(r.Context(), *src, wanted)
 		}
 		if err != nil {
 			say(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
@@ -234,6 +238,21 @@ func (s *Server) ready() error {
 		return errStarting
 	}
 	return (*src).Ready()
+}
+
+// readyInRollout is what /readyz?refilled asks of a node that serves.
+func (s *Server) readyInRollout(ctx context.Context, src Source, wanted pace) error {
+	if !s.refill.done.Load() {
+		if err := s.alone.check(ctx, src, time.Now()); err != nil {
+			return err
+		}
+	}
+
+	if err := s.refill.check(src); err != nil || wanted.pause == 0 {
+		return err
+	}
+
+	return s.pause.check(src, wanted, time.Now())
 }
 
 // say answers with one text that no cache keeps and no browser takes for HTML.

@@ -20,7 +20,7 @@ type rolloutPause struct {
 	mu       sync.Mutex
 	refilled time.Time // when a probe first found that
 	waived   bool
-	owners   int // the most that a probe has found, so that a node stays ready while the next is away
+	members  int // the most that a probe has found, so that a node stays ready while the next is away
 }
 
 // pace is the parameters pause and rollout of /readyz.
@@ -74,12 +74,12 @@ func (p *rolloutPause) check(src Source, wanted pace, now time.Time) error {
 		p.refilled = now
 	}
 	// In a new cluster, or in one whose other nodes have gone, nobody else may be ready for clients.
-	if node.Handoff.TransferredKeys == 0 || node.Cluster.Owners < 2 {
+	if node.Handoff.TransferredKeys == 0 || node.Cluster.Members < 2 {
 		p.waived = true
 	}
 
-	p.owners = max(p.owners, node.Cluster.Owners)
-	left := wanted.pauseAmong(p.owners) - now.Sub(p.refilled)
+	p.members = max(p.members, node.Cluster.Members)
+	left := wanted.pauseAmong(p.members) - now.Sub(p.refilled)
 	if p.waived || left <= 0 {
 		return nil
 	}

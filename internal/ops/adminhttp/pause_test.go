@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-func refilledSource(keys uint64, owners int) *fakeSource {
+func refilledSource(keys uint64, members int) *fakeSource {
 	src := &fakeSource{}
 	src.stats.Member.State = "active"
 	src.stats.Handoff.TransferredKeys = keys
-	src.stats.Cluster.Owners = owners
+	src.stats.Cluster.Members = members
+	src.stats.Cluster.Owners = 1
 
 	return src
 }

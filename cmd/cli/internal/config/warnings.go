@@ -1,6 +1,7 @@
 package config
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -40,6 +41,7 @@ func (c *Config) Warnings() (out []string) {
 	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
 	}
+	out = append(out, c.loopbackWarnings(context.Background(), func(context.Context) []string { return o.Seeds })...)
 	if o.WarmDir != "off" && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(o.WarmDir)) {
 		out = append(out, "warm-dir names a directory called "+o.WarmDir+": to keep no entries, write off")
 	}
