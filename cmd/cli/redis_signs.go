@@ -23,9 +23,12 @@ import (
 
 // printRedisVersion puts the version that INFO reports first, since installers take the first number.
 func printRedisVersion(out io.Writer, own versionInfo) error {
-	version := cmp.Or(os.Getenv(setting.EnvPrefix+"REDIS_VERSION"), setting.Values{}.WithDefaults().Version)
-	_, err := fmt.Fprintf(out, "Redis server v=%s sha=00000000:0 malloc=go bits=%d build=0 ringcache version %s\n", version, strconv.IntSize, own.Version)
+	_, err := fmt.Fprintf(out, "Redis server v=%s sha=00000000:0 malloc=go bits=%d build=0 ringcache version %s\n", redisVersion(), strconv.IntSize, own.Version)
 	return err
+}
+
+func redisVersion() string {
+	return cmp.Or(os.Getenv(setting.EnvPrefix+"REDIS_VERSION"), setting.Values{}.WithDefaults().Version)
 }
 
 // sayReadyAsRedis prints the line that launchers wait for, in the output or in the log file.

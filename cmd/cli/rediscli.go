@@ -55,6 +55,8 @@ reply other than NOAUTH, except in the image's tag -redis. With -e, it is after 
 	scan := flags.Bool("scan", false, "list the keys")
 	pattern := flags.String("pattern", "*", "with --scan, only the keys that match")
 	count := flags.Int("count", 1000, "with --scan, how many keys to look at in one call")
+	lastFromInput := flags.BoolP("stdin", "x", false, "take the command's last argument from the standard input")
+	version := flags.BoolP("version", "v", false, "print the version")
 	flags.BoolVarP(&c.strict, "strict", "e", false, "stop with exit code 1 at any error reply")
 	flags.BoolVar(&c.raw, "raw", false, "print replies without quotes and types at the prompt too")
 	flags.Bool("no-auth-warning", false, "has no effect")
@@ -64,6 +66,19 @@ reply other than NOAUTH, except in the image's tag -redis. With -e, it is after 
 		if *scan && (len(args) > 0) {
 			return usage(errors.New("--scan takes no command; choose keys with --pattern"))
 		}
+		if *version {
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "redis-cli %s (ringcache %s)\n", redisVersion(), buildVersion().Version)
+			return err
+		}
+		if *lastFromInput {
+			last, err := readLastArgument(cmd, args)
+			if err != nil {
+				return err
+			}
+
+			args = append(args, last)
+		}
+
 		if err := connect(); err != nil {
 			return err
 		}
@@ -104,6 +119,7 @@ func addCLIConnectFlags(cmd *cobra.Command, s *cliSession) (apply func() error) 
 	password := flags.StringP("pass", "a", "", "password for AUTH (or REDISCLI_AUTH)")
 	seconds := flags.Float64P("timeout", "t", healthWait.Seconds(), "seconds to wait for an answer; 0 is no limit")
 	flags.IntVarP(&s.db, "db", "n", 0, "number of the database")
+	flags.BoolVarP(&s.follows, "follow-redirects", "c", false, "follow MOVED and ASK to other nodes of a cluster")
 	flags.StringVar(&a.User, "user", "", "user name for AUTH")
 	flags.BoolVar(&a.TLS, "tls", false, "connect with TLS")
 	flags.StringVar(&a.TLSCA, "cacert", "", "CA file to verify the server with; the system's CAs if not given")
@@ -127,8 +143,28 @@ func addCLIConnectFlags(cmd *cobra.Command, s *cliSession) (apply func() error) 
 			return err
 		}
 
+		if s.follows && (access.socket != "") {
+			return usage(errors.New("-c leads to other nodes, which a Unix socket cannot; give -h and -p instead"))
+		}
+
 		return s.aim(addrs[0], a, access)
 	}
+}
+
+// readLastArgument returns the whole standard input, byte for byte, for -x.
+func readLastArgument(cmd *cobra.Command, args []string) (string, error) {
+	if len(args) == 0 {
+		return "", usage(errors.New("-x needs a command, as in: redis-cli -x set key <file"))
+	}
+
+	return untilSignal(cmd.Context(), func() (string, error) {
+		value, err := io.ReadAll(io.LimitReader(cmd.InOrStdin(), maxCLILine+1))
+		if len(value) > maxCLILine {
+			return "", fmt.Errorf("-x: the input has more than %d bytes, which no node stores; split the value", maxCLILine)
+		}
+
+		return string(value), err
+	})
 }
 
 // open connects and logs in. In the image it goes on after a refused login, as Redis's client does:
@@ -210,23 +246,29 @@ func (c *redisCLI) runLines(ctx context.Context, input io.Reader) error {
 	}
 }
 
-// readCommand returns the words of the next line, or io.EOF for quit and exit. Unlike next, it obeys a signal.
-func readCommand(ctx context.Context, next func() (string, error)) ([]string, error) {
-	var line string
-	read := make(chan error, 1)
-	go func() { // ends with the line, or with the process
+// untilSignal returns what read does. Unlike that, it obeys a signal.
+func untilSignal(ctx context.Context, read func() (string, error)) (string, error) {
+	var text string
+	done := make(chan error, 1)
+	go func() { // ends with the input, or with the process
 		var err error
-		line, err = next()
-		read <- err
+		text, err = read()
+		done <- err
 	}()
 
 	select {
 	case <-ctx.Done():
-		return nil, ctx.Err()
-	case err := <-read:
-		if err != nil {
-			return nil, err
-		}
+		return "", ctx.Err()
+	case err := <-done:
+		return text, err
+	}
+}
+
+// readCommand returns the words of the next line, or io.EOF for quit and exit.
+func readCommand(ctx context.Context, next func() (string, error)) ([]string, error) {
+	line, err := untilSignal(ctx, next)
+	if err != nil {
+		return nil, err
 	}
 
 	args, ok := resp.Words(line)

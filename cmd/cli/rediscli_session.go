@@ -35,6 +35,8 @@ type cliSession struct {
 	dial func(ctx context.Context, addr string) (net.Conn, error)
 	wait time.Duration // for a connection, and for each answer; 0 is no limit
 
+	follows bool // -c
+
 	// What a new connection is given. They follow the user's own AUTH and SELECT.
 	login []string
 	db    int
@@ -43,6 +45,8 @@ type cliSession struct {
 	selected bool     // conn is in db
 	parser   resp.ReplyParser
 	unread   []byte
+
+	inTransaction bool // conn is between MULTI and its end
 }
 
 // aim says where to connect, and as whom.
@@ -91,6 +95,7 @@ func (s *cliSession) open(ctx context.Context) (resp.Value, error) {
 	s.selected = s.db == 0
 	s.parser = resp.ReplyParser{}
 	s.unread = nil
+	s.inTransaction = false
 
 	if s.login == nil {
 		return resp.Value{}, nil
@@ -121,9 +126,12 @@ func (s *cliSession) send(ctx context.Context, args []string, show func(resp.Val
 		return s.shutDown(ctx, args, show)
 	}
 
-	reply, err := s.ask(ctx, args, s.wait)
+	reply, err := s.askOwner(ctx, args)
 	if err != nil {
 		return err
+	}
+	if (name == "EXEC") || (name == "DISCARD") || (name == "RESET") {
+		s.inTransaction = false
 	}
 	if reply.Text() == "OK" {
 		s.remember(name, args)
@@ -156,9 +164,11 @@ func (s *cliSession) prepare(ctx context.Context, name string) (resp.Value, erro
 	return reply, err
 }
 
-// remember notes what a command that has succeeded means for the next connection.
+// remember notes what a command that has succeeded means for later ones, and for the next connection.
 func (s *cliSession) remember(name string, args []string) {
 	switch {
+	case name == "MULTI":
+		s.inTransaction = true
 	case name == "AUTH":
 		s.login = args
 	case (name == "SELECT") && (len(args) == 2):

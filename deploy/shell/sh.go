@@ -60,7 +60,7 @@ func (s *shell) run(name string, args []string) error {
 	s.runner, err = interp.New(
 		interp.StdIO(os.Stdin, os.Stdout, os.Stderr),
 		interp.Params(slices.Concat(inv.options, []string{"--"}, inv.params)...),
-		interp.CallHandler(s.noteTraps),
+		interp.CallHandler(s.routeCall),
 		interp.ExecHandlers(s.startPrograms))
 	if err != nil {
 		return err
@@ -130,9 +130,18 @@ func (s *shell) runUntilSignal(script *syntax.File) error {
 	}
 }
 
-func (s *shell) noteTraps(_ context.Context, args []string) ([]string, error) {
+// routeCall sees each command before the interpreter runs it.
+func (s *shell) routeCall(_ context.Context, args []string) ([]string, error) {
 	if args[0] == "trap" {
 		s.trapped.Store(true)
+	}
+
+	name := 0
+	if (len(args) > 1) && ((args[0] == "command") || (args[0] == "builtin")) {
+		name = 1
+	}
+	if args[name] == "ulimit" {
+		return slices.Concat([]string{ulimitCall}, args[name+1:]), nil
 	}
 
 	return args, nil
@@ -143,6 +152,15 @@ func (s *shell) startPrograms(interp.ExecHandlerFunc) interp.ExecHandlerFunc {
 	asChild := interp.DefaultExecHandler(stopWait)
 
 	return func(ctx context.Context, args []string) error {
+		if args[0] == ulimitCall {
+			call := interp.HandlerCtx(ctx)
+			if code := ulimit(args[1:], call.Stdout, call.Stderr); code != exitOK {
+				return interp.ExitStatus(code)
+			}
+
+			return nil
+		}
+
 		s.programs.RLock()
 		defer s.programs.RUnlock()
 
