@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
+	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
@@ -87,10 +89,25 @@ On a timeout the exit code is 1 and the reason is printed to standard error.`,
 		if text := withheldText(&s); text != "" {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: withheld: %s; to fail on that, give --verified\n", text)
 		}
+		if text := passwordTrouble(&s); text != "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", text)
+		}
 		return output.print(cmd.OutOrStdout(), s, func(w io.Writer) {
 			fmt.Fprintf(w, "%s\t%d node%s\t%d slots served\n", s.State, s.Members, yes(s.Members != 1, "s"), s.SlotsServed)
 		})
 	})
+}
+
+// passwordTrouble says why clients may be refused by a cluster that is healthy to its members; "" if nothing is known.
+func passwordTrouble(s *controlapi.Status) string {
+	switch {
+	case (s.Finding.Rule == diagnose.RefusedPasswordRule) || (s.Finding.Rule == diagnose.NoPasswordRule):
+		return s.Finding.Title
+	case slices.Contains(s.Differing, "password"):
+		return "members differ in their passwords; unless each accepts the one that clients and proxies use, requests fail"
+	}
+
+	return ""
 }
 
 func awaitGoal(cmd *cobra.Command, c *controlclient.Client, goal *waitGoal, timeout time.Duration) (controlapi.Status, error) {

@@ -37,7 +37,7 @@ func (n wiring) openHistory() service.Service {
 		Now: n.clock.Millis, Members: h.memberLister(), Sample: h.sampler(), Changes: n.control.OwnChanges, Record: n.Record, SparedBound: n.sparedBound,
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
 		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
-		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare})
+		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login})
 
 	return h
 }
@@ -65,6 +65,19 @@ func (h historian) sampleCopies(v *history.Values) {
 	v[history.RefillLeftKeys] = c.RefillLeftKeys
 	v[history.RefillRate] = c.RefillRate
 	v[history.AwaitedKeys] = h.n.losses.awaitedKeys()
+}
+
+// login says whether a client must log in at present.
+func (h historian) login() string {
+	if h.n.front == nil {
+		return ""
+	}
+
+	if user := h.n.front.Users().Default().Rules(); user.On() && user.NoPass() {
+		return diagnose.LoginOpen
+	}
+
+	return diagnose.LoginNeeded
 }
 
 func (h historian) fading() controlapi.Fading {

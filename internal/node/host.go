@@ -48,8 +48,8 @@ func (n wiring) openControl() service.Service {
 	o.Gone = func() []controlapi.Gone { return n.collector.Gone() }
 	if n.o.Discovers {
 		o.Discovery = n.o.Discovery
-		o.ExpectedMembers = n.o.ExpectedMembers
 	}
+	o.ExpectedMembers = n.o.ExpectedMembers
 	n.control = control.New(n.ctx, host{n.Node}, o)
 
 	return n.control

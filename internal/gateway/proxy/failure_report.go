@@ -1,10 +1,12 @@
 package proxy
 
 import (
+	"bytes"
 	"strconv"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
@@ -22,11 +24,50 @@ func (p *Proxy) reportFailures() {
 			return
 		}
 
-		// A node that refuses the report, as an earlier release does, would refuse it again.
-		if reply := p.tellANode("FAILED", strconv.FormatUint(failed-told, 10), p.Addr()); !isUnavailable(reply) {
+		count := strconv.FormatUint(failed-told, 10)
+		reply := p.tellANode("FAILED", count, p.Addr(), "ERROR", p.latestFailure())
+		if isError(reply) && !isUnavailable(reply) { // releases up to 0.2.0 take the report only without the error
+			reply = p.tellANode("FAILED", count, p.Addr())
+		}
+
+		// A node that refuses that too would refuse it again.
+		if !isUnavailable(reply) {
 			told = failed
 		}
 	})
+}
+
+// lastFailure is the latest reply with which a loop has failed a request.
+type lastFailure struct {
+	text []byte // without the code
+	at   time.Time
+}
+
+// note takes any error reply as it is on the wire.
+func (f *lastFailure) note(reply []byte) {
+	text, failed := bytes.CutPrefix(reply, []byte("-"+replycode.Unavailable+" "))
+	if !failed {
+		return
+	}
+
+	text = bytes.TrimSpace(text)
+	f.text = append(f.text[:0], text[:min(len(text), event.MaxArg)]...)
+	f.at = time.Now()
+}
+
+// latestFailure returns the text of the latest among all loops.
+func (p *Proxy) latestFailure() (text string) {
+	var at time.Time
+	for _, l := range p.loops {
+		l.Lock()
+		if f := &l.stats.failure; f.at.After(at) {
+			text = string(f.text)
+			at = f.at
+		}
+		l.Unlock()
+	}
+
+	return text
 }
 
 // reportRejections tells the log and a node of refused connections, at once and then at intervals. The

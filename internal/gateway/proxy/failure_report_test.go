@@ -40,5 +40,8 @@ func TestFailedRequestsShowedOnNoNode(t *testing.T) {
 		if strings.Count(text, "proxy.failed") != 1 || !strings.Contains(text, "failed 2 requests") {
 			t.Errorf("want one report of two requests: %s", text)
 		}
+		if last := f.proxy.latestFailure(); !strings.HasPrefix(last, "b:7001: ") || !strings.Contains(text, last) {
+			t.Errorf("want the last error, which is about b, in the report; it is %q: %s", last, text)
+		}
 	})
 }

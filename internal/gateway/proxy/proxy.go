@@ -114,7 +114,7 @@ type Proxy struct {
 	binary           binaryClients
 	protect          protectState
 	unreported       chan server.Unsupported
-	rejected         rejectedCertificates
+	rejected         failedHandshakes
 	large            largeReads
 	lastUse          atomic.Pointer[use] // as of the last tidy
 
@@ -199,7 +199,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.wg.Go(p.reportUnsupported)
 	p.wg.Go(p.reportFailures)
 	p.wg.Go(p.reportRejections)
-	p.wg.Go(p.reportCertificates)
+	p.wg.Go(p.reportHandshakes)
 	if o.ClientAuth {
 		p.wg.Go(p.recheckUsers)
 	}

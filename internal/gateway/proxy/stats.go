@@ -29,6 +29,7 @@ type loopStats struct {
 	durations [buckets]uint64
 	total     time.Duration
 	codes     map[string]uint64 // error replies by their first word
+	failure   lastFailure
 }
 
 func (s *loopStats) of(cmd *command.Command) *commandStats {
@@ -63,6 +64,7 @@ func (s *loopStats) countError(reply []byte) {
 		s.codes = map[string]uint64{}
 	}
 	s.codes[info.ErrorCode(reply, s.codes)]++
+	s.failure.note(reply)
 }
 
 // sumLoops adds up the figures of all loops, by command and by node.

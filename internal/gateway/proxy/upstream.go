@@ -97,6 +97,10 @@ func (u *upstream) connOptions(as *credentials, proto int) respclient.Options {
 	if as != nil && u.side == New {
 		o.Username, o.Password = as.user, as.password
 	}
+	// A client's wrong password is no fault of the server.
+	if (o.Username == u.o.Username) && (o.Password == u.o.Password) {
+		o.OnDenied = func(addr string, err error) { u.p.rejected.note(u.side, addr, err) }
+	}
 	if as != nil {
 		o.DB = int(as.db)
 	}

@@ -39,6 +39,8 @@ func (s *Service) registerAbsences(r *service.Registry) {
 
 	if d := rosterSource(s.o.Discovery); d != nil {
 		r.Hook(service.Hooks{Run: func() { s.followRoster(d) }})
+	} else if s.o.ExpectedMembers != "" { // the findings need the number all the same
+		r.Hook(service.Hooks{Run: func() { await.Every(s.ctx, rosterEvery, func() { s.expected.count() }) }})
 	}
 }
 
@@ -137,10 +139,9 @@ func rosterSource(d membership.Discovery) membership.Discovery {
 // followRoster records which absent members a discovery has dropped. It ends with the node.
 func (s *Service) followRoster(d membership.Discovery) {
 	r := roster{}
-	stated := expectedMembers{value: s.o.ExpectedMembers, log: s.o.Logger}
 
 	await.Every(s.ctx, rosterEvery, func() {
-		expected, known := stated.count()
+		expected, known := s.expected.count()
 		absent := s.vacancies()
 		var members []string
 		for _, m := range s.node.View().Members() {

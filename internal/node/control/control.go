@@ -122,6 +122,7 @@ type Service struct {
 	limits  limitMap
 	ordered orderedRates
 
+	expected  expectedMembers
 	listeners listeners
 	inherited inheritance
 	goodbyes  goodbyes
@@ -131,6 +132,7 @@ type Service struct {
 // New returns the service of a node that lives until ctx ends.
 func New(ctx context.Context, node Node, o Options) *Service {
 	s := &Service{o: o, node: node, ctx: ctx, started: o.Now()}
+	s.expected = expectedMembers{value: o.ExpectedMembers, log: o.Logger, now: o.Now}
 	s.freeze.final = make(chan struct{})
 	s.openPins()
 	s.openLimits()

@@ -32,28 +32,7 @@ func (s *Service) Register(r *service.Registry) {
 		s.Record(event.New(event.Unsupported, args[0], args[1], args[2]))
 		return nil, nil
 	})
-	r.Operator(command.RingFailed, func(_ service.Caller, args []string) (any, error) {
-		count, err := strconv.ParseUint(args[0], 10, 48)
-		if err != nil {
-			return nil, fmt.Errorf("the count %.32q is no whole number from 0 to 2^48", args[0])
-		}
-
-		if len(args) == 5 && strings.EqualFold(args[2], "CERTIFICATE") {
-			s.Record(event.New(event.ProxyCert, count, args[1], args[3], args[4]))
-			return nil, nil
-		}
-
-		code := event.ProxyFailed
-		if len(args) > 2 {
-			code = event.ProxyRejected
-		}
-		if len(args) > 3 || (len(args) == 3 && !strings.EqualFold(args[2], "CONNECTIONS")) {
-			return nil, errors.New("syntax error")
-		}
-
-		s.Record(event.New(code, count, args[1]))
-		return nil, nil
-	})
+	r.Operator(command.RingFailed, s.failedCommand)
 	r.Operator(command.RingNote, func(c service.Caller, args []string) (any, error) { return nil, s.note(c.UserName(), args) })
 	r.Operator(command.RingConsole, func(c service.Caller, _ []string) (any, error) { return s.ConsoleLink(c.UserName()) })
 
@@ -94,6 +73,36 @@ func help(_ service.Caller, cmd *command.Command, _ [][]byte, w *resp.Writer) {
 	for _, l := range lines {
 		w.Simple(l)
 	}
+}
+
+// failedCommand records the report of a proxy.
+func (s *Service) failedCommand(_ service.Caller, args []string) (any, error) {
+	count, err := strconv.ParseUint(args[0], 10, 48)
+	if err != nil {
+		return nil, fmt.Errorf("the count %.32q is no whole number from 0 to 2^48", args[0])
+	}
+
+	proxy := args[1]
+	is := func(what string, details int) bool {
+		return (len(args) == 3+details) && strings.EqualFold(args[2], what)
+	}
+
+	switch {
+	case len(args) == 2:
+		s.Record(event.New(event.ProxyFailed, count, proxy))
+	case is("ERROR", 1):
+		s.Record(event.New(event.ProxyFailed, count, proxy, args[3]))
+	case is("CONNECTIONS", 0):
+		s.Record(event.New(event.ProxyRejected, count, proxy))
+	case is("CERTIFICATE", 2):
+		s.Record(event.New(event.ProxyCert, count, proxy, args[3], args[4]))
+	case is("PASSWORD", 2):
+		s.Record(event.New(event.ProxyPassword, count, proxy, args[3], args[4]))
+	default:
+		return nil, errors.New("syntax error")
+	}
+
+	return nil, nil
 }
 
 func (s *Service) weightCommand(c service.Caller, args []string) (any, error) {

@@ -44,6 +44,10 @@ type Options struct {
 	SparedBound       func() int64 // see diagnose.Status; may be nil
 	// CustomNames returns those of the node's eviction policy and placement, or "" for a built-in one. It may be nil.
 	CustomNames func() (policy, placement string)
+	// ExpectedMembers returns the fields of diagnose.Expected. It may be nil.
+	ExpectedMembers func() (members int, sinceMS int64)
+	// Login returns the value of diagnose.Status.Login. It may be nil.
+	Login func() string
 	// Members lists the members by ID, without figures. The list is never modified.
 	Members func() []diagnose.Member
 	// Sample reads the node's figures. Counts are totals, which may be reset.

@@ -178,5 +178,8 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 	}
 	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single,
 		NoSystemd: s.o.NoSystemd, Members: members}
+	if (s.o.ExpectedMembers != nil) && !past {
+		state.Expected.Members, state.Expected.SinceMS = s.o.ExpectedMembers()
+	}
 	v.clusterReport, v.encoded = v.analysis.ClusterReport(state), nil
 }

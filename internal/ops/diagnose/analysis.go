@@ -125,6 +125,9 @@ type Status struct {
 	Version    string `json:"version,omitempty"`
 	AfterCrash string `json:"after_crash,omitempty"`
 
+	// Login is LoginNeeded or LoginOpen. It is empty up to release 0.2.0, and for a node without a port.
+	Login string `json:"login,omitempty"`
+
 	// Both are empty unless they are the program's own.
 	Policy    string `json:"policy,omitempty"`
 	Placement string `json:"placement,omitempty"`

@@ -29,6 +29,7 @@ type State struct {
 	TLS, Single   bool
 	// NoSystemd says that this node is no service of systemd. The others are taken to be started alike.
 	NoSystemd bool
+	Expected  Expected
 	// Members are those of today, without figures. Their Health is Silent if they have not
 	// answered for a while.
 	Members []Member
@@ -43,6 +44,7 @@ type draft struct {
 	replicas    int
 	tls, single bool
 	noSystemd   bool
+	expected    Expected
 	events      []*sighting
 	absent      absence.List // see absences
 	all         []*member    // by address
@@ -69,6 +71,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s := &draft{a: a, replicas: st.Replicas, tls: st.TLS, single: st.Single, events: a.credible(), ClusterReport: &ClusterReport{Cluster: st.Cluster, AtMS: st.AtMS,
 		Past: st.Past, EveryMS: st.EveryMS, Changes: []change{}, Timeline: []Moment{}}}
 	s.noSystemd = st.NoSystemd
+	s.expected = st.Expected
 	s.findMembers(st.Members)
 	s.readStatus()
 	s.readReplication()

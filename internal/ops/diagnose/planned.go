@@ -66,6 +66,11 @@ func (s *draft) awaited(m *member) bool {
 	})
 	vacant := 1 + slices.IndexFunc(absent, func(e absence.Entry) bool { return e.ID == m.ID })
 
+	// An earlier join may have been a replacement, but not if the stated number shows that one is missing.
+	if s.lacking() > 0 {
+		return vacant > 0
+	}
+
 	// Nodes that start together see each other join, which replaces nobody.
 	began := cmp.Or(m.entered, s.events[0].AtMS)
 	for _, o := range s.all {

@@ -31,6 +31,8 @@ var rules = []rule{
 	{name: "isolated", cluster: isolated},
 	{name: "silent", member: silent, gone: true},
 	{name: "out", member: out, gone: true},
+	{name: NoPasswordRule, member: noPassword}, // such a member refuses every password
+	{name: RefusedPasswordRule, cluster: refusedPassword},
 	{name: "returned", member: returned, gone: true},
 	{name: "machine_memory", member: machineMemory},
 	{name: "throttled", member: throttled},
@@ -59,6 +61,7 @@ var rules = []rule{
 	{name: "fading", cluster: slotsFade},
 	{name: "keys_lost", cluster: keysLost},
 	{name: stoppedRule, member: stopped, gone: true},
+	{name: tooFewRule, cluster: tooFew},
 	{name: unsupportedRule, cluster: unsupported},
 	{name: "replicas", member: replicasDiffer},
 	{name: "uncopied", member: uncopied},

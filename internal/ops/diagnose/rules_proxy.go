@@ -33,7 +33,14 @@ func proxyFailed(s *draft) *Finding {
 		f.Level = Warning
 	}
 
-	return f.detail(say("The cluster did not answer them in time. The latest report is from {0}.", "集群未能及时应答。最近一次报告来自 {0}。", last.Arg(1))).
+	if lastError := last.Arg(2); lastError != "" {
+		return f.detail(say("The latest report is from {0}, whose last error was: {1}", "最近一次报告来自 {0}，其最后一个错误是：{1}", last.Arg(1), lastError)).
+			step(say("Check the node that the error names. After a timeout, also check the network to it, and the proxy's timeout.",
+				"请检查错误中提到的节点。若是超时，还应检查通往它的网络以及代理的 timeout。"), s.ringcache("cluster events"))
+	}
+
+	// Proxies up to release 0.2.0 do not tell the error.
+	return f.detail(say("The latest report is from {0}. Its clients' errors say why.", "最近一次报告来自 {0}，原因见其客户端收到的错误。", last.Arg(1))).
 		step(say("If no node was away, check the network between proxies and nodes, and the proxy's timeout.",
 			"若没有节点中断，请检查代理与节点之间的网络以及代理的 timeout。"), s.ringcache("cluster events"))
 }

@@ -122,6 +122,14 @@ var scenarios = []struct {
 	{"errors", "", "", "", set(h.Values{h.Errors: 500})},
 	{"proxy_client_limit", "", "", "", set(h.Values{}, event.New(event.ProxyRejected, 3, "10.0.0.9:6379"))},
 	{"proxy_certificate", "", "", "", set(h.Values{}, event.New(event.ProxyCert, 3, "10.0.0.9:6379", victim, "x509: not for it"))},
+	{"password_refused", victim, "", "", set(h.Values{h.LoginsFailed: 30}, event.New(event.ProxyPassword, 3, "10.0.0.9:6379", victim, "WRONGPASS"))},
+	{"no_password", victim, "", "", func(c *cluster) {
+		c.differ(Status{Login: LoginNeeded}, Status{Login: LoginOpen, StartedMS: c.AtMS + offsets[victim]})
+	}},
+	{"too_few", "", "", "", func(c *cluster) {
+		c.Expected = Expected{Members: 5, SinceMS: c.AtMS}
+		c.run(70, nil)
+	}},
 	{"proxy_failed", "", "", "", set(h.Values{}, event.New(event.ProxyFailed, 97, "10.0.0.9:6379"))},
 	{"stopped", victim, "", "", func(c *cluster) { c.leave("", 70) }},
 	{"changing", victim, "", "", func(c *cluster) {

@@ -20,7 +20,7 @@ const (
 // application is changed, a class stays at its quota until that is raised, and a stopped node may be gone for good. None may hide
 // other trouble for so long.
 func (f *Finding) Acute() bool {
-	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule && f.Rule != quotaAbsenceRule && f.Rule != stoppedRule
+	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule && f.Rule != quotaAbsenceRule && f.Rule != stoppedRule && f.Rule != tooFewRule
 }
 
 // unsupported finds applications that need what ring-cache does not do.

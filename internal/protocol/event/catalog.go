@@ -63,6 +63,7 @@ const (
 	ProxyFailed   Code = "proxy.failed"
 	ProxyRejected Code = "proxy.rejected"
 	ProxyCert     Code = "proxy.certificate"
+	ProxyPassword Code = "proxy.password"
 	Redirected    Code = "client.redirected"
 	Denied        Code = "client.denied"
 	HeavyClients  Code = "client.heavy"
@@ -172,6 +173,7 @@ var catalog = map[Code]struct {
 	Unsupported:   {hasTerms, "{0} from {2} was refused: {1}", "来自 {2} 的 {0} 被拒绝：{1}"},
 	ProxyRejected: {0, "the proxy {1} has refused {0} connections", "代理 {1} 拒绝了 {0} 个连接"},
 	ProxyFailed:   {0, "the proxy {1} failed {0} requests", "代理 {1} 有 {0} 个请求失败"},
+	ProxyPassword: {0, "{2} refused the password of the proxy {1} in {0} logins: {3}", "{2} 在 {0} 次登录中拒绝了代理 {1} 的密码：{3}"},
 	ProxyCert:     {0, "the proxy {1} rejected the TLS certificate of {2} in {0} handshakes: {3}", "代理 {1} 在 {0} 次握手中拒绝了 {2} 的 TLS 证书：{3}"},
 	Redirected:    {0, "the client {0} (library: {1}) keeps getting MOVED", "客户端 {0}（客户端库：{1}）持续收到 MOVED"},
 	Denied:        {0, "protected mode refused the client {0}", "保护模式拒绝了客户端 {0}"},

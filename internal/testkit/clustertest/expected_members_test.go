@@ -90,3 +90,41 @@ func TestRestartAfterAScaleInWarnsOnlyOfTheRestartedPod(t *testing.T) {
 		}
 	})
 }
+
+func TestPendingPodIsWarnedOfAfterAnotherWasReplaced(t *testing.T) {
+	pods := &listing{names: "a b c"}
+
+	expecting(t, "3", pods, func(s watchedSim) {
+		s.pass(70)
+		s.Stop("c")
+		pods.set("a b d")
+		s.Add("d")
+		s.pass(70)
+		s.wantRule("after the replacement", "ok")
+
+		s.Stop("b")
+		pods.set("a d")
+		s.pass(62)
+		s.wantRule("while the next stays pending", "stopped")
+	})
+}
+
+func TestPodThatNeverStartsIsWarnedOf(t *testing.T) {
+	file := newMembersFile(t, "3")
+	pods := &listing{names: "a b c"}
+
+	expecting(t, "file:"+file.path, pods, func(s watchedSim) {
+		s.pass(70)
+		file.set("4")
+		s.pass(50)
+		s.wantRule("while it may be starting", "ok")
+
+		s.pass(20)
+		s.wantRule("after a minute", "too_few")
+
+		pods.set("a b c d")
+		s.Add("d")
+		s.pass(30)
+		s.wantRule("once it has joined", "ok")
+	})
+}

@@ -55,6 +55,9 @@ func (c *Conn) handshake() error {
 		c.peerID, c.peer = id, info
 	}
 	if err := c.introduce(); err != nil {
+		if (c.o.OnDenied != nil) && errors.Is(err, errs.ErrAuth) {
+			c.o.OnDenied(c.addr, err)
+		}
 		return err
 	}
 	return c.selectDB()

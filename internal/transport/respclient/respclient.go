@@ -86,6 +86,8 @@ type Options struct {
 	MaxReply int
 	// BeforeGrowth, if set, is called before a Pipeline or an Exclusive makes a buffer for a large reply.
 	BeforeGrowth func(bytes int)
+	// OnDenied, if set, hears of each server that refuses the login, on the goroutine that dials.
+	OnDenied func(addr string, err error)
 	// MaxConns bounds the addresses that a Peers or Router keeps connections to.
 	MaxConns int
 	// OnPush receives RESP3 push frames, in order, on the reader goroutine of

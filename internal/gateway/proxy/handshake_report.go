@@ -11,17 +11,18 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
-// To a request, a node whose certificate the proxy rejects is just unreachable. The other nodes see nothing
-// wrong with it, so only the proxy can name the cause.
+// To a request, a node whose certificate the proxy rejects, or that refuses the proxy's password, is just unreachable.
+// The other nodes see nothing wrong with it, so only the proxy can name the cause.
 
 // maxRejected is how many servers one report names. Further ones get their turn when those are mended.
 const maxRejected = 8
 
-// rejectedCertificates collects the handshakes that have failed since the last report.
-type rejectedCertificates struct {
+// failedHandshakes collects the handshakes that have failed since the last report.
+type failedHandshakes struct {
 	mu     sync.Mutex
 	byAddr map[string]rejection
 }
@@ -34,7 +35,7 @@ type rejection struct {
 }
 
 // watch returns a dialer that notes the certificates which dial rejects. dial may be nil.
-func (c *rejectedCertificates) watch(side Side, dial respclient.Dialer) respclient.Dialer {
+func (c *failedHandshakes) watch(side Side, dial respclient.Dialer) respclient.Dialer {
 	if dial == nil {
 		return nil
 	}
@@ -66,7 +67,7 @@ func certificateFault(err error) error {
 	return nil
 }
 
-func (c *rejectedCertificates) note(side Side, addr string, reason error) {
+func (c *failedHandshakes) note(side Side, addr string, reason error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -81,7 +82,7 @@ func (c *rejectedCertificates) note(side Side, addr string, reason error) {
 	c.byAddr[addr] = rejection{side: side, handshakes: before.handshakes + 1, reason: reason}
 }
 
-func (c *rejectedCertificates) take() map[string]rejection {
+func (c *failedHandshakes) take() map[string]rejection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -91,8 +92,8 @@ func (c *rejectedCertificates) take() map[string]rejection {
 	return all
 }
 
-// reportCertificates tells the log and a node, at once and then at intervals. It ends with the proxy.
-func (p *Proxy) reportCertificates() {
+// reportHandshakes tells the log and a node, at once and then at intervals. It ends with the proxy.
+func (p *Proxy) reportHandshakes() {
 	var reported time.Time
 
 	await.Every(p.ctx, tidyEvery, func() {
@@ -102,9 +103,21 @@ func (p *Proxy) reportCertificates() {
 
 		for addr, r := range p.rejected.take() {
 			reported = time.Now()
-			p.reportCertificate(addr, r)
+			if errors.Is(r.reason, errs.ErrAuth) {
+				p.reportPassword(addr, r)
+			} else {
+				p.reportCertificate(addr, r)
+			}
 		}
 	})
+}
+
+func (p *Proxy) reportPassword(addr string, r rejection) {
+	key := [...]string{New: "upstream", Old: "old"}[r.side]
+	p.log.Warn("a server refuses the password of the proxy, so its requests fail", "server", addr, "error", r.reason,
+		"advice", "give it the password of the other servers, or check "+key+"-password")
+
+	p.tellOfHandshakes("PASSWORD", addr, r)
 }
 
 func (p *Proxy) reportCertificate(addr string, r rejection) {
@@ -116,8 +129,12 @@ func (p *Proxy) reportCertificate(addr string, r rejection) {
 
 	p.log.Warn("the TLS certificate of a server was rejected, so its requests fail", "server", addr, "error", r.reason, "advice", advice)
 
-	// A report that no node takes is not repeated: while the fault lasts, further handshakes fail.
+	p.tellOfHandshakes("CERTIFICATE", addr, r)
+}
+
+// tellOfHandshakes does not repeat a report that no node takes: while the fault lasts, further handshakes fail.
+func (p *Proxy) tellOfHandshakes(what, addr string, r rejection) {
 	if r.side == New {
-		p.tellANode("FAILED", strconv.FormatUint(r.handshakes, 10), p.Addr(), "CERTIFICATE", addr, r.reason.Error())
+		p.tellANode("FAILED", strconv.FormatUint(r.handshakes, 10), p.Addr(), what, addr, r.reason.Error())
 	}
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -49,7 +50,7 @@ func TestRejectedCertificateWasBlamedOnTheNetwork(t *testing.T) {
 }
 
 func TestRejectedCertificatesAreBounded(t *testing.T) {
-	var c rejectedCertificates
+	var c failedHandshakes
 	for i := range 2 * maxRejected {
 		c.note(New, fmt.Sprint("node", i), certificateFault(fmt.Errorf("TLS handshake: %w", x509.UnknownAuthorityError{})))
 	}
@@ -57,4 +58,34 @@ func TestRejectedCertificatesAreBounded(t *testing.T) {
 	if all := c.take(); len(all) != maxRejected || all["node0"].reason == nil || len(c.take()) > 0 {
 		t.Errorf("%d are noted: %v", len(all), all)
 	}
+}
+
+func TestNodeThatRefusesTheProxysPasswordIsReported(t *testing.T) {
+	withReplicas(t, 0, Options{Upstream: Upstream{Password: "the-usual-one"}}, func(f *freezer) {
+		u := f.proxy.sides[New]
+		reports := func() (text string) {
+			<-time.After(3 * failuresEvery)
+			for _, v := range u.ask(f.t.Context(), f.proxy.own, u.nodes(), []byte("RING"), []byte("EVENTS")) {
+				text += allText(v)
+			}
+			return text
+		}
+
+		if _, err := u.dialAny(&credentials{password: "a-typing-error"}); err == nil {
+			t.Fatal("a client's wrong password was accepted")
+		}
+		if text := reports(); strings.Contains(text, "proxy.password") {
+			t.Errorf("a client's wrong password is blamed on a node: %s", text)
+		}
+
+		changed := u.ask(f.t.Context(), f.proxy.own, []string{"b:7001"}, bytes.Fields([]byte("ACL SETUSER default resetpass >another-one"))...)
+		if isError(changed[0]) {
+			t.Fatal(changed[0].Text())
+		}
+		f.want("SELECT 1; GET $b", "OK; -RCUNAVAILABLE b:7001...") // another database needs a new connection
+
+		if text := reports(); !strings.Contains(text, "b:7001 refused the password of the proxy") || !strings.Contains(text, "WRONGPASS") {
+			t.Errorf("want a report that names b and quotes its answer: %s", text)
+		}
+	})
 }
