@@ -37,7 +37,12 @@ type ClassStats struct {
 // Its methods are called from many goroutines, under a lock of the cache: they must be
 // quick, must not block and must not call the cache. Their arguments are valid during the
 // call only. A panic is recovered and counted (PolicyFaults in the statistics): the write
-// then gets class 0, the segment is evicted first, the entry is dropped.
+// then gets class 0, the segment is evicted first, the entry is dropped. A node logs the
+// first with its stack.
+//
+// While keys move to a full node, it also asks what the policy would say: about entries that
+// it has not stored yet, about segments as if they were of one age, and about entries as if
+// they were unread. So a call does not prove that an entry is stored or evicted.
 //
 // The memory limit overrides the policy: after 16 segments in a row have freed nothing,
 // the next one is evicted without asking.
@@ -83,6 +88,14 @@ type Segment struct {
 	Soonest  int64  // lower bound of its deadlines; 0 = there are none
 	Latest   int64  // upper bound of its deadlines; 0 = there are none
 	Now      int64  // ms
+
+	// ClassBytes is how much memory each class has in the whole node or local cache, counted as in
+	// ClassStats.Bytes. With it, a policy can give a class a quota. Replicas do not count, nor
+	// do the keys that a node serves for another one that restarts or has just failed.
+	ClassBytes [MaxClasses]int64
+	// MaxBytes is the memory limit, less the share that a full node keeps for replicas. The classes
+	// together stay somewhat below it, since the index and buffers need memory too.
+	MaxBytes int64
 }
 
 // Record is an entry of the segment that is being evicted.

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/custom"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
@@ -34,6 +35,7 @@ type Arrival struct {
 
 	stored     []byte      // the compressed form of Value, or nil
 	dictionary *dictionary // of stored
+	protected  bool        // by a custom policy, and Saved: custom_loan.go
 }
 
 // placing is how an arrival gets its memory.
@@ -51,8 +53,8 @@ const (
 // as touched.
 //
 // In a full engine the arrival displaces colder entries (displace.go), as far as the policy lets
-// entries go at all; a custom policy decides by itself. The errors are those of Txn.Set; the
-// result means nothing then.
+// entries go at all. A custom policy decides by itself, except about loans (custom_loan.go). The
+// errors are those of Txn.Set; the result means nothing then.
 func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, error) {
 	if err := e.checkSizes(a.Key, a.Type, a.Value); err != nil {
 		return Touched, err
@@ -67,12 +69,8 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 		e.CatchUp(len(a.Key) + len(a.Value))
 	}
 	a.Urgent = a.Urgent || e.promisesArrival(&a)
-	p, how := e.policy.Load(), inUnused
-	if p.custom || !p.evicts && !p.volatile {
-		how = byPolicy
-	} else if a.Lent && !a.Urgent && e.Full() && (e.staysInFile(a.Saved, a.Heat.Worth()) || !e.hasColder(p, e.worthOfArrival(p, &a))) {
-		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
-	}
+	p := e.policy.Load()
+	how := a.firstPlacing(e, p)
 	if how != outranked && e.Compressing() {
 		b := e.newBatch()
 		defer e.freeBatch(b)
@@ -89,6 +87,8 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 		most, looks := e.worthOfArrival(p, &a), unbounded
 		if a.Urgent {
 			most, looks = math.MaxInt, urgentLooks
+		} else if a.protected {
+			most = e.classes.reachOfProtected(e)
 		} else if a.Lent {
 			most--
 		}
@@ -108,10 +108,36 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	}
 }
 
+// firstPlacing returns how the arrival tries to get its memory at first, and sets a.protected.
+func (a *Arrival) firstPlacing(e *Engine, p *policy) placing {
+	mayRefuse := a.Lent && !a.Urgent && e.Full()
+	if (p.custom && !mayRefuse) || (!p.evicts && !p.volatile) {
+		return byPolicy
+	}
+
+	if p.custom {
+		switch standing := e.displacer.standingOf(e, p, a); {
+		case standing == custom.Lower:
+			return outranked
+		case standing == custom.Protected && a.Saved:
+			a.protected = true
+			return inUnused
+		case standing == custom.Protected: // its slot may never go back, as after a pin
+			return byPolicy
+		}
+	}
+
+	if mayRefuse && (e.staysInFile(a.Saved, a.Heat.Worth()) || !e.hasColder(p, e.worthOfArrival(p, a))) {
+		return outranked // the last free bytes are for hotter ones, which would displace a whole segment
+	}
+
+	return inUnused
+}
+
 // staysInFile reports whether an arrival is not hot enough to displace anything. What it displaces is gone for good,
 // while it would be back with its node. One read says little: most keys of a full cache have had one.
 func (e *Engine) staysInFile(saved bool, worth int) bool {
-	return saved && worth <= rank.Read && e.KeepsReplicas() && e.shelters()
+	return saved && worth <= rank.Read && e.KeepsReplicas() && (e.shelters() || e.policy.Load().custom)
 }
 
 // queueOfArrival returns the queue of a shaped write that has moved here.
@@ -191,6 +217,10 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 		return Incomplete, nil
 	}
 	s.added++
+	if a.Saved && e.policy.Load().custom && !st.replica {
+		// As a stand-in it counts against no quota, and the copies that have made room for it do not take that back.
+		s.beginStandIn(slot)
+	}
 	return Added, nil
 }
 

@@ -216,7 +216,7 @@ func (c *checker) verifySegments() error {
 			return fmt.Errorf("queue %d counts %d bytes and blocks %d, holds %d and %d", q, c.queues[q].bytes, c.queues[q].blocks, bytes[q], blocks[q])
 		}
 	}
-	return nil
+	return c.verifyGuests()
 }
 
 // verifyPlace checks the invariants of replica_share.go for a record of g.

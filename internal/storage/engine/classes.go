@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/custom"
 )
 
 // maxPrefix bounds the prefix of a class, in bytes.
@@ -15,20 +16,22 @@ const maxPrefix = 256
 // classTable is the configuration of classes, and their use by all shards.
 type classTable struct {
 	list   []eviction.Class // never changed; 0 is that of all other keys
-	custom eviction.Policy  // gives the classes instead
+	custom *custom.Policy   // gives the classes instead
 	use    [eviction.MaxClasses]classUse
-	faults atomic.Int64 // panics of custom
+
+	allowance custom.Allowance // see custom_loan.go
 }
 
 type classUse struct {
 	bytes   atomic.Int64
 	evicted atomic.Int64
-	_       [48]byte // classes are written all the time: each on its cache line
+	guests  [guestKinds]atomic.Int64 // of bytes: custom_usage.go
+	_       [24]byte                 // classes are written all the time: each on its cache line
 }
 
 func newClasses(o *Options) *classTable {
 	if o.Custom != nil {
-		return &classTable{list: make([]eviction.Class, eviction.MaxClasses), custom: o.Custom}
+		return &classTable{list: make([]eviction.Class, eviction.MaxClasses), custom: custom.Guard(o.Custom)}
 	}
 	if len(o.Classes) == 0 {
 		return nil
@@ -129,19 +132,24 @@ func (s *shard) classAt(l loc) int { return classOfLane(s.segs[s.segOf(l)].lane)
 // reclasses says whether a write of a key may change its class.
 func (e *Engine) reclasses() bool { return e.classes != nil && e.classes.custom != nil }
 
-// charge counts bytes of a class.
-func (s *shard) charge(class int, bytes int64) {
-	if t := s.e.classes; t != nil {
-		s.classBytes[class] += bytes
-		t.use[class].bytes.Add(bytes)
+// charge counts bytes of a class in a slot.
+func (s *shard) charge(slot uint16, class int, bytes int64) {
+	if s.e.classes != nil {
+		s.chargeClass(s.slot(slot).guests, class, bytes)
 	}
 }
 
+func (s *shard) chargeClass(kind guestKind, class int, bytes int64) {
+	s.classBytes[class] += bytes
+	s.e.classes.use[class].bytes.Add(bytes)
+	s.chargeGuests(kind, class, bytes)
+}
+
 // discharge counts a record that leaves its class.
-func (s *shard) discharge(l loc, bytes int64, evicted bool) {
+func (s *shard) discharge(slot uint16, l loc, bytes int64, evicted bool) {
 	if t := s.e.classes; t != nil {
 		c := s.classAt(l)
-		s.charge(c, -bytes)
+		s.charge(slot, c, -bytes)
 		if evicted {
 			t.use[c].evicted.Add(1)
 		}

@@ -3,74 +3,86 @@ package engine
 import "github.com/ringcache/ringcache/eviction"
 
 // classify asks for the class of a write.
-func (s *shard) classify(w *write, now int64) (class int) {
-	t := s.e.classes
+func (s *shard) classify(w *write, now int64) int {
 	b := s.e.newBatch()
 	defer s.e.freeBatch(b)
-	defer t.caught()
 	b.bytes = append(b.bytes[:0], w.key...) // a copy: the caller's key would have to be on the heap
-	class = t.custom.Class(eviction.Write{Key: b.bytes, Size: w.plainSize(), Deadline: w.deadline, Now: now})
-	return max(0, min(class, eviction.MaxClasses-1))
+	return s.e.classes.custom.Class(eviction.Write{Key: b.bytes, Size: w.plainSize(), Deadline: w.deadline, Now: now})
 }
 
-// caught ends a panic of the program's policy.
-func (t *classTable) caught() {
-	if recover() != nil {
-		t.faults.Add(1)
+// segment returns the part of a segment's description that is the same for all. One choice among segments
+// must use one such part, or a class could cross its quota halfway through.
+func (t *classTable) segment(e *Engine) eviction.Segment {
+	limit := min(e.limit.Load(), e.arena.Reach()) // not the ceiling, which buffers lower for a moment
+	g := eviction.Segment{Now: e.now(), MaxBytes: limit - int64(float64(limit)*e.replicaShare)}
+
+	keepsPlace := g.Now < e.absence.until.Load()
+	for class := range g.ClassBytes {
+		g.ClassBytes[class] = t.use[class].ownBytes(keepsPlace)
 	}
+
+	return g
 }
 
-// score asks for the score of a segment.
-func (s *shard) score(g *segment, now int64) (score int64) {
-	t := s.e.classes
-	info := eviction.Segment{
-		Class: classOfLane(g.lane), Age: s.e.births.Load() - g.born, Entries: int(g.count), Bytes: s.heldBy(g),
-		Volatile: int(g.vols), Now: now,
-	}
+// describe fills in the rest.
+func (s *shard) describe(d *eviction.Segment, g *segment) {
+	d.Class = classOfLane(g.lane)
+	d.Age = s.e.births.Load() - g.born
+	d.Entries = int(g.count)
+	d.Bytes = s.heldBy(g)
+	d.Volatile = int(g.vols)
+
+	d.Soonest = 0
+	d.Latest = 0
 	if g.vols > 0 {
-		info.Soonest, info.Latest = g.soonest, g.latest
+		d.Soonest = g.soonest
+		d.Latest = g.latest
 	}
-	score = minTime
-	defer t.caught()
-	return t.custom.Score(info)
+}
+
+// describeRecord returns a record as a policy sees it.
+func (s *shard) describeRecord(r record, class int, now int64) eviction.Record {
+	return eviction.Record{
+		Key: s.key(r), Size: s.sizeOfValue(r), Class: class, Reads: r.freq(), LastAccess: lastAccess(r, now),
+		Deadline: s.deadline(r), Now: now,
+	}
+}
+
+// lowestScored returns the segment with the lowest score, or 0. It uses d for their descriptions.
+func (s *shard) lowestScored(d *eviction.Segment, withEntries bool) (best uint32, low int64) {
+	low = maxTime
+	for id := range s.segs {
+		g := &s.segs[id]
+		if g.blocks == 0 || (withEntries && g.count == 0) || g.queue >= policyQueues || s.holdsOnlyReplaced(uint32(id)) {
+			continue
+		}
+
+		s.describe(d, g)
+		if v := s.e.classes.custom.Score(*d); best == 0 || v < low || (v == low && g.born < s.segs[best].born) {
+			best = uint32(id)
+			low = v
+		}
+	}
+
+	return best, low
 }
 
 // byScore returns the segment with the lowest score.
 func byScore(s *shard) uint32 {
-	best, low := uint32(0), int64(maxTime)
-	now := s.e.now()
-	for id := range s.segs {
-		g := &s.segs[id]
-		if g.blocks == 0 || g.queue >= policyQueues || s.holdsOnlyReplaced(uint32(id)) {
-			continue
-		}
-		if v := s.score(g, now); best == 0 || v < low || v == low && g.born < s.segs[best].born {
-			best, low = uint32(id), v
-		}
+	d := s.e.classes.segment(s.e)
+	if best, _ := s.lowestScored(&d, false); best != 0 {
+		return best
 	}
-	if best == 0 {
-		return oldestSegment(s)
-	}
-	return best
+
+	return oldestSegment(s)
 }
 
-// judge asks what becomes of a record.
-func (s *shard) judge(l loc, r record, now int64, round int) (verdict eviction.Verdict) {
-	t := s.e.classes
-	defer t.caught()
-	return t.custom.Judge(eviction.Record{
-		Key: s.key(r), Size: s.sizeOfValue(r), Class: s.classAt(l), Reads: r.freq(), LastAccess: lastAccess(r, now),
-		Deadline: s.deadline(r), Now: now, Pressure: round,
-	})
-}
-
-// leastScore is the score of the segment to leave next.
+// leastScore is the lowest score of a segment.
 func leastScore(s *shard) int64 {
-	id := byScore(s)
-	if id == 0 {
-		return maxTime
-	}
-	return s.score(&s.segs[id], s.e.now())
+	d := s.e.classes.segment(s.e)
+	_, low := s.lowestScored(&d, false)
+
+	return low
 }
 
 // ask returns the lane in which a record stays, if it does.
@@ -78,7 +90,9 @@ func (s *shard) ask(l loc, r record, lane int, now int64, round int) (to int, st
 	if round >= forceAll {
 		return lane, false
 	}
-	switch v := s.judge(l, r, now, round); {
+	entry := s.describeRecord(r, s.classAt(l), now)
+	entry.Pressure = round
+	switch v := s.e.classes.custom.Judge(entry); {
 	case v == eviction.Demote && lane >= buckets:
 		return lane - buckets, true
 	case v == eviction.Keep || v == eviction.Demote:
@@ -94,6 +108,6 @@ func (s *shard) reclass(l loc, r record, lane int) {
 		return
 	}
 	n := s.chargeOf(r)
-	s.charge(from, -n)
-	s.charge(to, n)
+	s.charge(r.slot(), from, -n)
+	s.charge(r.slot(), to, n)
 }

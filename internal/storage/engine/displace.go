@@ -36,6 +36,8 @@ type displacer struct {
 	worth   int         // none of their records is worth less, nor any other record
 	policy  *policy     // that they were found for
 	until   uint64      // they are good until the engine's births reach this
+
+	victim eviction.Segment // what a custom policy would have evicted next, at the last survey
 }
 
 // candidate is a segment that may hold some of the coldest entries.
@@ -48,6 +50,9 @@ type candidate struct {
 
 // rankOf orders the entries of one class: the lowest is displaced first.
 func (p *policy) rankOf(h Heat, volatile bool) int {
+	if p.custom {
+		return ranksPerHeat * h.Worth()
+	}
 	if p.volatile && !volatile {
 		return rank.Worths + h.Worth()
 	}
@@ -80,7 +85,7 @@ func (e *Engine) displace(p *policy, most, looks int) bool {
 		}
 		c.s.mu.Lock()
 		c.s.fitBars(e.now())
-		done := c.s.displaceIn(c, p, rank)
+		done := c.s.displaceIn(c, p, rank, p.custom && most == math.MaxInt)
 		c.s.unlock()
 		if done {
 			return true
@@ -117,7 +122,11 @@ func (e *Engine) hasColder(p *policy, worth int) bool {
 
 // surveyIfDue runs under the displacer's lock.
 func (e *Engine) surveyIfDue(p *policy) {
-	if d := &e.displacer; len(d.coldest) == 0 || d.policy != p || e.births.Load() >= d.until {
+	d := &e.displacer
+
+	// A custom policy may protect everything, and must not be asked about all segments for each arrival then.
+	usedUp := len(d.coldest) == 0 && !(p.custom && d.worth == math.MaxInt)
+	if usedUp || d.policy != p || e.births.Load() >= d.until {
 		e.survey(p)
 	}
 }
@@ -127,6 +136,9 @@ func (e *Engine) surveyIfDue(p *policy) {
 func (e *Engine) survey(p *policy) {
 	d := &e.displacer
 	d.coldest, d.worth, d.policy = d.coldest[:0], math.MaxInt, p
+	if p.custom {
+		d.victim = findVictim(e)
+	}
 	segments := 0
 	for i := range e.shards {
 		s := &e.shards[i]
@@ -150,7 +162,7 @@ func (s *shard) nominate(d *displacer, p *policy) {
 	for id := range s.segs {
 		g := &s.segs[id]
 		worth := s.e.worthOf(p, classOfLane(g.lane), g.leastRank())
-		if g.count == 0 || g.queue >= policyQueues || g.floor == ranks || worth > d.worth {
+		if g.count == 0 || g.queue >= policyQueues || g.floor == ranks || worth > d.worth || (p.custom && d.protects(s, g)) {
 			continue
 		}
 		if worth < d.worth {
@@ -168,7 +180,8 @@ func (s *shard) nominate(d *displacer, p *policy) {
 
 // displaceIn evicts the records of a candidate that have a rank or less, and reports whether that
 // was any. If not, it notes the segment's floor, so that no survey names it again for that rank.
-func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
+// With spends, they count against the allowance of a custom policy.
+func (s *shard) displaceIn(c candidate, p *policy, rank int, spends bool) bool {
 	if int(c.id) >= len(s.segs) || s.segs[c.id].born != c.born || s.segs[c.id].count == 0 {
 		return false
 	}
@@ -181,7 +194,11 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 		if h.IsPromised() {
 			return ranks // above all, so that no survey names a segment of them
 		}
-		return p.rankOf(h, r.form() != formNone)
+		own := p.rankOf(h, r.form() != formNone)
+		if p.custom {
+			return s.customRank(g, r, own, rank)
+		}
+		return own
 	}
 	s.eachRecord(g, 0, func(_ loc, r record) bool {
 		floor = min(floor, rankOf(r))
@@ -191,7 +208,14 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 		g.floor = uint8(floor)
 		return false
 	}
-	ev := evictor{policy: p, now: s.e.now(), keeps: func(r record) bool { return rankOf(r) > rank }}
+	keeps := func(r record) bool {
+		stays := rankOf(r) > rank
+		if spends && !stays && !s.isElsewhere(g, r) {
+			s.e.classes.allowance.Spend(s.chargeOf(r))
+		}
+		return stays
+	}
+	ev := evictor{policy: p, now: s.e.now(), keeps: keeps}
 	ev.empty(s, c.id, unbounded, unbounded)
 	return true
 }

@@ -142,8 +142,8 @@ func (s *shard) detachEntries() (rest trash) {
 			st.dir.Store(nil)
 			s.setBlock(i, 0)
 		}
-		s.setPromoted(st, 0)
-		st.keys = 0
+		st.keys = 0 // first: the index is gone, and must not be walked
+		s.setPromoted(s.slotNumber(i), 0)
 		st.bytes = 0
 		st.replicaVols = 0
 	}
@@ -152,8 +152,11 @@ func (s *shard) detachEntries() (rest trash) {
 	s.pages = 0
 	s.keys = 0
 	for c, n := range s.classBytes {
-		s.charge(c, -n)
+		if n != 0 {
+			s.chargeClass(noGuests, c, -n)
+		}
 	}
+	s.clearGuests()
 	s.clearBook()
 	rest.bindings = s.bindings
 	s.addLasting(-s.lastingBytes)

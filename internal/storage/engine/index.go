@@ -288,7 +288,7 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	}
 	s.chargeSlot(st, -charge)
 	s.chargeKey(r, -charge, m.event == EventEvict)
-	s.discharge(l, charge, m.event == EventEvict)
+	s.discharge(r.slot(), l, charge, m.event == EventEvict)
 }
 
 // orphan evicts a record that no index page had room for.

@@ -83,7 +83,7 @@ func (s *shard) countResize(g *segment, r record, more int, charge int64) {
 	}
 	s.chargeSlot(s.slot(r.slot()), charge)
 	s.chargeKey(r, charge, false)
-	s.charge(classOfLane(g.lane), charge)
+	s.charge(r.slot(), classOfLane(g.lane), charge)
 	s.modified()
 }
 

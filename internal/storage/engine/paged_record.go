@@ -126,7 +126,7 @@ func (at address) reweigh(delta int64) {
 	g.held += delta
 	s.queues[g.queue].bytes += delta
 	s.chargeSlot(s.slot(bound.slot), delta)
-	s.charge(classOfLane(g.lane), delta)
+	s.charge(bound.slot, classOfLane(g.lane), delta)
 	if s.book != nil {
 		s.bookBytes(bound.slot, int(bound.class), delta)
 	}

@@ -235,6 +235,15 @@ func (e *Engine) CustomPolicy() string {
 	return e.customName
 }
 
+// FirstPolicyPanic returns the first panic of Options.Custom, or nil. Stats has their number.
+func (e *Engine) FirstPolicyPanic() (first *PolicyPanic) {
+	if e.CustomPolicy() != "" {
+		_, first = e.classes.custom.Panics()
+	}
+
+	return first
+}
+
 // Evicts reports whether the policy evicts any key.
 func (e *Engine) Evicts() bool { return e.policy.Load().evicts }
 

@@ -25,6 +25,7 @@ type replicaState struct {
 	replicaSlots  int         // replica slots
 	replicaCursor int         // where the last eviction from them stopped
 
+	guestBytes   guestBytes     // custom_usage.go
 	replicaBytes int64          // charges of the entries of replica slots
 	replicaTimes []replicaTimes // by slot; nil before the first replica slot
 	nextJudged   atomic.Uint64  // no segment.judged is lower; 0: none is set
@@ -75,7 +76,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	s.rebook(slot, on)
 	if on {
 		st.reserve = false
-		s.setPromoted(st, 0)
+		s.setPromoted(slot, 0)
 		s.replicaSlots++
 		if s.replicaTimes == nil {
 			s.replicaTimes = make([]replicaTimes, len(s.slots))
@@ -93,9 +94,10 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 		s.setHasReplicas(s.hasReplicas.Load() || st.keys > 0)
 		return
 	}
-	if s.e.KeepsReplicas() {
-		s.beginStandIn(st)
+	if s.e.KeepsReplicas() || s.e.reclasses() { // see custom_usage.go
+		s.beginStandIn(slot)
 	}
+	s.recountGuests(slot)
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
 		s.mergeQueue(replicas)

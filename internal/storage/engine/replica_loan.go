@@ -77,8 +77,8 @@ func (e *Engine) EndStandIns(stays func(slot uint16) bool) {
 
 	for slot := range uint16(Slots) {
 		if stays(slot) {
-			s, st := e.hold(slot)
-			s.setPromoted(st, 0)
+			s, _ := e.hold(slot)
+			s.setPromoted(slot, 0)
 			s.unlock()
 		}
 	}
@@ -170,17 +170,20 @@ func (s *shard) closeHolesOfStandIns() bool {
 }
 
 // beginStandIn notes that the copies of a slot become ordinary entries. They are still charged as copies.
-func (s *shard) beginStandIn(st *slotState) {
+func (s *shard) beginStandIn(slot uint16) {
 	e := s.e
+	st := s.slot(slot)
 	if e.absence.standIns.Load() == 0 {
 		e.absence.room.Store(e.replicas.bytes.Load() + max(e.Unused()-e.ceiling.Load()/slackPart, 0))
 	}
 
-	s.setPromoted(st, uint32(min(st.bytes, math.MaxUint32)))
+	s.setPromoted(slot, uint32(min(st.bytes, math.MaxUint32)))
 }
 
-func (s *shard) setPromoted(st *slotState, bytes uint32) {
+func (s *shard) setPromoted(slot uint16, bytes uint32) {
+	st := s.slot(slot)
 	before := st.standInBytes()
 	st.promoted = bytes
 	s.e.absence.standIns.Add(st.standInBytes() - before)
+	s.recountGuests(slot)
 }

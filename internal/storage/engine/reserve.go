@@ -8,7 +8,7 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	defer s.unlock()
 
 	if !on {
-		s.setPromoted(st, 0)
+		s.setPromoted(slot&(Slots-1), 0)
 	} else if st.promoted != 0 {
 		e.KeepPlace(false) // stand-ins are on their way back, and will be copies again
 	}

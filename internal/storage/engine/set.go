@@ -254,6 +254,9 @@ func (s *shard) store(w *write, old loc) error {
 	what := updated
 	if old == 0 {
 		what = created
+		if t := s.e.classes; t != nil && w.origin == byClient {
+			t.allowance.Repay(int64(len(w.key) + len(w.value)))
+		}
 	}
 	w.lo = s.e.tick() << timeShift
 	if w.kind.arrives() {
@@ -427,7 +430,7 @@ func (s *shard) append(w *write, old loc) {
 	if w.paged {
 		charge += s.weightOf(r)
 	}
-	s.charge(classOfLane(uint8(w.lane)), charge)
+	s.charge(w.slot, classOfLane(uint8(w.lane)), charge)
 	if old != 0 {
 		was := a.record(old)
 		had := a.chargeOf(was)
@@ -438,7 +441,7 @@ func (s *shard) append(w *write, old loc) {
 		}
 		s.chargeSlot(s.slot(w.slot), charge-had)
 		s.chargeKey(r, charge-had, false)
-		s.discharge(old, had, false)
+		s.discharge(w.slot, old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
 		return

@@ -37,6 +37,9 @@ type slotState struct {
 	// an orderly end.
 	winFull bool
 
+	// guests follows replica and promoted, under a custom policy: custom_usage.go.
+	guests guestKind
+
 	// losses counts how often the slot has ceased to be served, so that a purge notices it: purge.go.
 	losses uint16
 	// replicaVols counts the copies with a deadline, which the figures of served keys leave out.

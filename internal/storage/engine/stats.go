@@ -106,8 +106,8 @@ func (e *Engine) Stats() Stats {
 	r.ArenaBytes, r.OutsideBytes = e.used.Load(), e.outside.Load()
 	r.SlackBytes = max(0, e.arena.Touched()-r.ArenaBytes)
 	r.SmallShare, r.Classes = int(e.returns.SmallShare()), e.classStats()
-	if t := e.classes; t != nil {
-		r.PolicyFaults = t.faults.Load()
+	if t := e.classes; t != nil && t.custom != nil {
+		r.PolicyFaults, _ = t.custom.Panics()
 	}
 	if limit := e.limit.Load(); limit != unlimited {
 		r.MaxBytes = limit
@@ -175,7 +175,9 @@ func (e *Engine) ResetStats() {
 		for c := range t.use {
 			t.use[c].evicted.Store(0)
 		}
-		t.faults.Store(0)
+		if t.custom != nil {
+			t.custom.ResetPanics()
+		}
 	}
 }
 
