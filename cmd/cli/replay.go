@@ -75,10 +75,12 @@ by hash modulo N. With --policy, it runs once for each eviction policy instead.
   load        reads of the busiest node divided by its ideal share
 
 Formats: arc (text "start count ignored number"), int64be, int32be, ids (a number
-per line), oracle (libCacheSim oracleGeneral); gzip, xz and zstd are decompressed.`,
+per line), oracle (libCacheSim oracleGeneral), keys (a key's name per line, and
+perhaps its value's size after a space); gzip, xz and zstd are decompressed.`,
 		Example: `  ringcache replay --trace oltp.gz --capacity 4000 --join-at 0.5 --kill-at 0.75
   ringcache replay --trace web07.trace.xz --capacity 1mb --join-at 0.5 -o json
   ringcache replay --trace oltp.gz --capacity 4000 --policy s3fifo,lru,lfu
+  ringcache replay --trace keys.txt --format keys --capacity 64mb --policy s3fifo,lru
   ringcache replay --trace oltp.gz --seeds 127.0.0.1:7001`,
 		Args: cobra.NoArgs,
 	}

@@ -154,7 +154,10 @@ func (r *replayer) request(ctx context.Context, p *phaseRun, j job, h *Histogram
 	if ctx.Err() != nil {
 		return
 	}
-	key := TraceKey(j.Key)
+	key := j.Name
+	if key == "" {
+		key = TraceKey(j.Key)
+	}
 	bin := &p.bins[(j.index-p.start)/r.o.Bin]
 	begin := time.Now()
 	value, found, err := r.o.Cache.Get(ctx, key)
@@ -167,6 +170,9 @@ func (r *replayer) request(ctx context.Context, p *phaseRun, j job, h *Histogram
 	case err != nil:
 		p.errs.Add(1)
 	case found:
+		if j.Name != "" { // an application's value may have another size each time that it is loaded
+			want = r.value[:min(max(len(value), 8), len(r.value))]
+		}
 		if !sameValue(value, want, j.Key) {
 			r.fail(fmt.Errorf("%w: key %s, request %d, %d bytes instead of %d", ErrWrongValue, key, j.index, len(value), len(want)))
 			return

@@ -19,13 +19,14 @@ import (
 type Access struct {
 	Key  uint64
 	Size uint32
+	Name string // of the key, if the trace has names; Key is then its hash
 }
 
 // Trace yields accesses in order, from the start each time it is used. An error ends it.
 type Trace = iter.Seq2[Access, error]
 
 // Formats lists the trace formats that OpenTrace reads.
-func Formats() []string { return []string{"arc", "int64be", "int32be", "ids", "oracle"} }
+func Formats() []string { return []string{"arc", "int64be", "int32be", "ids", "oracle", "keys"} }
 
 // maxExpand bounds the block count of one line of the arc format.
 const maxExpand = 1 << 20
@@ -39,6 +40,7 @@ const maxExpand = 1 << 20
 //   - int64be, int32be: big-endian keys (Caffeine's Corda, cache2k's web traces)
 //   - ids: one decimal number per line (Jiang and Zhang, LIRS, SIGMETRICS 2002)
 //   - oracle: libCacheSim's oracleGeneral, 24-byte little-endian records
+//   - keys: one key per line, and perhaps the size of its value; never guessed, since any text would pass
 func OpenTrace(path, format string) Trace {
 	return func(yield func(Access, error) bool) {
 		if err := readTrace(path, format, func(a Access) bool { return yield(a, nil) }); err != nil {
@@ -67,15 +69,17 @@ func readTrace(path, format string, yield func(Access) bool) error {
 			return err
 		}
 	}
-	switch isText := format == "arc" || format == "ids"; {
+	switch isText := format == "arc" || format == "ids" || format == "keys"; {
 	case isText && r.sample == "":
 		return fmt.Errorf("it is not text, as the format %s is; give another --format", format)
 	case !isText && strings.ContainsAny(r.sample, "\r\n"):
-		return fmt.Errorf("it is text, but the format %s is binary; leave --format out, or give ids or arc", format)
+		return fmt.Errorf("it is text, but the format %s is binary; leave --format out, or give ids, keys or arc", format)
 	}
 	switch format {
 	case "arc", "ids":
 		return readLines(r, format == "arc", guessed, yield)
+	case "keys":
+		return readKeys(r, yield)
 	case "int64be":
 		return readRecords(r, 8, func(b []byte) bool { return yield(Access{Key: binary.BigEndian.Uint64(b)}) })
 	case "int32be":
@@ -113,7 +117,7 @@ func guessTextFormat(name, sample string) (string, error) {
 		case n > 1 && namedArc:
 			return "arc", nil
 		case n > 1: // time and key would pass for either format
-			return "", fmt.Errorf("the line %.60q has %d columns; give --format ids if the first is the key, or --format arc for \"start count ignored number\"", line, n)
+			return "", fmt.Errorf("the line %.60q has %d columns; give --format ids if the first is the key, --format keys for a name and a size, or --format arc for \"start count ignored number\"", line, n)
 		}
 	}
 	return "ids", nil
@@ -145,7 +149,8 @@ func readLines(r io.Reader, arc, guessed bool, yield func(Access) bool) error {
 		}
 		key, err := strconv.ParseUint(fields[0], 10, 64)
 		if err != nil {
-			return fmt.Errorf("line %d: %.60q is not a number; keys are whole numbers in plain digits, and a heading needs \"# \" before it", line, fields[0])
+			return fmt.Errorf("line %d: %.60q is not a number; keys are whole numbers in plain digits, and a heading needs \"# \" before it; "+
+				"for keys with names, give --format keys", line, fields[0])
 		}
 		if guessed && !arc && len(fields) > 1 {
 			return fmt.Errorf("line %d has %d columns, the first line one; give --format ids if the first column is the key", line, len(fields))

@@ -76,6 +76,8 @@ func TestOpenTraceReadsEveryFormat(t *testing.T) {
 		{"from a spreadsheet", "keys.csv", "auto", []byte("# key\n\"1\",,\n,,\n2;\n"), []Access{{Key: 1}, {Key: 2}}},
 		{"unpacked by a browser", "gli.xz", "auto", []byte("1\n2\n"), []Access{{Key: 1}, {Key: 2}}},
 		{"zstd", "a.oracleGeneral.zst", "auto", zstdOf(t, oracleRecord(42, 512)), []Access{{Key: 42, Size: 512}}},
+		{"keys with names", "keys.txt", "keys", []byte("\ufeff# key size\r\npage:1\r\n\"acme:7\"\t4000\r\n"),
+			[]Access{{Key: Hash("page:1"), Name: "page:1"}, {Key: Hash("acme:7"), Name: "acme:7", Size: 4000}}},
 		{"format by flag", "anything", "ids", []byte("1\n2\n"), []Access{{Key: 1}, {Key: 2}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -113,6 +115,10 @@ func TestOpenTraceTellsWhatIsWrong(t *testing.T) {
 		{"text as binary", "keys", "int32be", []byte("100\n"), "it is text"},
 		{"binary as text", "keys", "ids", []byte{0, 0, 1, 2}, "it is not text"},
 		{"time and key", "multi.log", "auto", []byte("1700000000 7\n"), "has 2 columns"},
+		{"names without their format", "keys", "auto", []byte("page:1\n"), "give --format keys"},
+		{"a space in a name", "keys", "keys", []byte("page:1\nmy page 40\n"), `line 2: "page 40" is not a size in bytes`},
+		{"a size with a unit", "keys", "keys", []byte("page:1 4kb\n"), `line 1: "4kb" is not a size in bytes`},
+		{"a huge name", "keys", "keys", bytes.Repeat([]byte("k"), maxTraceKey+1), "must be 1 to 1024"},
 		{"spaces in numbers", "keys", "auto", []byte("999\r\n1 000\r\n"), "line 2 has 2 columns"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -131,6 +137,13 @@ func FuzzTextTrace(f *testing.F) {
 	f.Add([]byte("1 2 0 0\n7 1 0 0\n"), true)
 	f.Add([]byte("1\n*\n2"), false)
 	f.Fuzz(func(t *testing.T, data []byte, arc bool) {
+		_ = readKeys(bytes.NewReader(data), func(a Access) bool {
+			if a.Name == "" || len(a.Name) > maxTraceKey {
+				t.Fatalf("a key of %d bytes was read, want 1 to %d", len(a.Name), maxTraceKey)
+			}
+			return true
+		})
+
 		left := 10_000
 		_ = readLines(bytes.NewReader(data), arc, false, func(Access) bool {
 			left--
