@@ -1,4 +1,4 @@
-// Command customise is ringcache with an eviction policy and a placement of its own. The guide
+// Command customise is ringcache with two eviction policies and a placement of its own. The guide
 // docs/develop/customise.md explains it.
 package main
 
@@ -11,7 +11,8 @@ import (
 func main() {
 	cli.Main(cli.Options{
 		Policies: map[string]func() eviction.Policy{
-			"costly-last": func() eviction.Policy { return costlyLast{} },
+			"costly-last":   func() eviction.Policy { return costlyLast{} },
+			"tenant-quotas": func() eviction.Policy { return tenantQuotas{} },
 		},
 		Placements: map[string]func() placement.Strategy{
 			"eu-tenants-1": func() placement.Strategy { return euTenants{} },
