@@ -53,12 +53,13 @@ func (d Deleter) DeleteKey(db dbkey.DB, key string) (int64, error) {
 // deleteOwn takes the way of a client's DEL, so that rules, replicas, links and near caches hear of it.
 func (d Deleter) deleteOwn(name string) (int64, error) {
 	db, key := dbkey.Split([]byte(name))
-	if err := d.admit(d.n.ctx, db, command.Del); err != nil {
+	pass, err := d.admit(d.n.ctx, db, command.Del)
+	if err != nil {
 		return 0, err
 	}
 
 	w := resp.Writer{Proto: 3}
-	d.n.Do(d.n.ctx, dispatch.Call{DB: db, Cmd: command.ByID(command.Del), Args: [][]byte{[]byte("del"), key}}, &w)
+	pass.Do(d.n.ctx, dispatch.Call{DB: db, Cmd: command.ByID(command.Del), Args: [][]byte{[]byte("del"), key}}, &w)
 
 	v, err := parseReply(w.Buf)
 	return v.Int, cmp.Or(err, v.Err())
@@ -66,7 +67,7 @@ func (d Deleter) deleteOwn(name string) (int64, error) {
 
 // PollPrefix is DELPREFIX with JOB.
 func (d Deleter) PollPrefix(ctx context.Context, user string, db dbkey.DB, r delprefix.Request, job int64) (delprefix.Progress, error) {
-	if err := d.admit(ctx, db, command.DelPrefix); err != nil {
+	if _, err := d.admit(ctx, db, command.DelPrefix); err != nil {
 		return delprefix.Progress{}, err
 	}
 
@@ -81,15 +82,19 @@ func (d Deleter) PollPrefix(ctx context.Context, user string, db dbkey.DB, r del
 }
 
 // admit makes the checks that SELECT and the command would pass in a session.
-func (d Deleter) admit(ctx context.Context, db dbkey.DB, id command.ID) error {
+func (d Deleter) admit(ctx context.Context, db dbkey.DB, id command.ID) (dispatch.Pass, error) {
 	if int(db) >= d.Databases() {
-		return resp.ReplyError("ERR DB index is out of range")
+		return dispatch.Pass{}, resp.ReplyError("ERR DB index is out of range")
 	}
 	if refusal := d.n.Unusable(db); refusal != "" {
-		return resp.ReplyError(refusal)
+		return dispatch.Pass{}, resp.ReplyError(refusal)
 	}
 
-	_, err := d.n.admitCall(ctx, id)
+	var w resp.Writer
+	if cmd := command.ByID(id); d.n.Refuses(cmd, &w) {
+		v, err := parseReply(w.Buf)
+		return dispatch.Pass{}, cmp.Or(err, wireError(cmd, v))
+	}
 
-	return err
+	return d.n.Enter(ctx)
 }

@@ -25,7 +25,22 @@ func (d *Dispatcher) Unusable(db dbkey.DB) string {
 // flushes counts the flushes of any or all databases.
 func (d *Dispatcher) flushes() uint64 { return d.eng.Flushes() + d.eng.DBFlushes() }
 
-// flush runs FLUSHALL or FLUSHDB on a member of a cluster.
+// runFlush runs FLUSHALL or FLUSHDB on a member of a cluster. The engine locks the shards in turn, so there is no hold
+// for runLocked. A flush waits for no key and misses none.
+func (d *Dispatcher) runFlush(r *request) {
+	if d.overtakes(r) {
+		return
+	}
+
+	from := len(r.w.Buf)
+	d.flush(r)
+	d.recordFlush(r, from)
+	if d.guards.Rules.Ruled() && exec.ValidFlush(r.args) {
+		d.guards.Rules.Flushed(r.db, r.cmd.ID == command.FlushAll)
+	}
+}
+
+// flush also ends the imports and copies that would bring keys back.
 func (d *Dispatcher) flush(r *request) {
 	switch {
 	case !exec.ValidFlush(r.args):

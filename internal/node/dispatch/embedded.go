@@ -11,54 +11,82 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
+	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 // This file has the ways of calls from this process, which have no session.
 
-// Call is a command from this process.
+// Pass is a call from this process that has come through the gate. It remembers when, as the server does for
+// a session, so that a write from before a standstill is known under its lock.
+type Pass struct {
+	d        *Dispatcher
+	admitted selfcheck.Stamp
+}
+
+// Enter lets a call on keys in. It waits after a standstill, and for the check of a secluded node.
+func (d *Dispatcher) Enter(ctx context.Context) (Pass, error) {
+	admitted, err := d.guards.Gate.Enter(ctx)
+
+	return Pass{d, admitted}, err
+}
+
+// EnterFor is Enter for any command; cmd is nil for an unknown one. One that is not on keys does not count as a use of
+// a secluded node, and does not wait for its check.
+func (d *Dispatcher) EnterFor(ctx context.Context, cmd *command.Command, args [][]byte) (Pass, error) {
+	if cmd != nil && server.OnKeys(cmd, args) {
+		return d.Enter(ctx)
+	}
+
+	return Pass{d: d}, d.guards.Gate.Wait(ctx)
+}
+
+// Call is a command of package exec, with the right number of arguments.
 type Call struct {
 	DB   dbkey.DB
-	Cmd  *command.Command // one of package exec, with the right number of arguments
+	Cmd  *command.Command
 	Args [][]byte
 	// FromCopy lets this node's copy of the slot answer a read.
 	FromCopy bool
-	// Admitted is what the gate has returned for the call.
-	Admitted selfcheck.Stamp
 }
 
 // Do appends the reply to a Call. It may wait, until ctx ends.
-func (d *Dispatcher) Do(ctx context.Context, c Call, w *resp.Writer) {
-	r := request{ctx: ctx, cmd: c.Cmd, args: c.Args, db: c.DB, w: w, mayWait: true, admitted: c.Admitted}
-	if c.FromCopy && d.answerFromOwnCopy(&r) {
-		return
-	}
+func (p Pass) Do(ctx context.Context, c Call, w *resp.Writer) {
+	r := request{ctx: ctx, cmd: c.Cmd, args: c.Args, db: c.DB, w: w, mayWait: true, admitted: p.admitted}
 
-	d.execute(&r)
+	switch {
+	case p.d.Refuses(c.Cmd, w):
+	case c.FromCopy && p.d.answerFromOwnCopy(&r):
+	default:
+		p.d.execute(&r)
+	}
 }
 
 func (d *Dispatcher) answerFromOwnCopy(r *request) bool {
 	slot, keys := exec.SlotOf(r.cmd, r.args)
-	return keys == exec.OneSlot && d.answerFromCopy(&request{db: r.db, cmd: r.cmd, args: r.args, slot: slot, w: r.w})
+	r.slot = slot
+
+	return keys == exec.OneSlot && d.answerFromCopy(r)
 }
 
-// ReadKey is the short path of an embedded Get. It appends the value to dst, or returns errs.ErrNotServing if the
-// call has to take Do.
-func (d *Dispatcher) ReadKey(slot uint16, key string, dst []byte) ([]byte, error) {
-	value, _, err := d.read(0, slot, []byte(key), dst, math.MaxInt)
+// The short paths spare the commonest calls a command and its reply. They apply no guard. If any might object, they do
+// nothing and return errs.ErrNotServing, as for a slot that is elsewhere, and the call has to take Do.
+
+// Get appends the value of a key to dst.
+func (p Pass) Get(slot uint16, key string, dst []byte) ([]byte, error) {
+	value, _, err := p.d.read(0, slot, []byte(key), dst, math.MaxInt)
 
 	return value, err
 }
 
-// StoreKey is the short path of an embedded Set; see ReadKey.
-func (d *Dispatcher) StoreKey(key string, value []byte, deadline int64, admitted selfcheck.Stamp) error {
-	if d.guards.Rules.Applies(key) { // rules apply to commands
-		return errs.ErrNotServing
-	}
-
+// Set stores a value. It overwrites the key, so an import is no objection.
+func (p Pass) Set(key string, value []byte, deadline int64) error {
+	d := p.d
 	slot := ring.SlotString(key)
 	s := d.startSample(d.observers.Detector.Pick(slot), slot)
-	err := d.eng.SetUnless(slot, []byte(key), value, deadline, func() bool { return d.guards.Gate.StoodSince(admitted) })
+
+	err := d.eng.SetUnless(slot, []byte(key), value, deadline, func() bool { return p.meetsGuard(key) })
 	if s.weight > 0 && err == nil {
 		d.count(s, 0, slot, key, true, len(key)+len(value), 1)
 	}
@@ -69,18 +97,38 @@ func (d *Dispatcher) StoreKey(key string, value []byte, deadline int64, admitted
 	return err
 }
 
-// DeleteKey is the short path of an embedded Delete; see ReadKey.
-func (d *Dispatcher) DeleteKey(key string) (found bool, err error) {
+// Delete removes a key, and reports whether it was there.
+func (p Pass) Delete(key string) (found bool, err error) {
+	d := p.d
 	slot := ring.SlotString(key)
-	if d.importing(slot) || d.guards.Rules.Applies(key) {
+	s := d.startSample(d.observers.Detector.Pick(slot), slot)
+
+	tx, err := d.eng.Lock(slot)
+	if err != nil {
+		return false, err
+	}
+	if p.meetsGuard(key) || d.importing(slot) {
+		tx.Unlock()
 		return false, errs.ErrNotServing
 	}
 
-	s := d.startSample(d.observers.Detector.Pick(slot), slot)
-	found, err = d.eng.Delete(slot, []byte(key))
-	if s.weight > 0 && err == nil {
+	name := []byte(key)
+	found = tx.Delete(name)
+	if found {
+		tx.Announce(engine.OpDelete, name)
+	}
+	tx.Unlock()
+
+	if s.weight > 0 {
 		d.count(s, 0, slot, key, true, len(key), 1)
 	}
 
-	return found, err
+	return found, nil
+}
+
+// meetsGuard tells whether runLocked has to see a write. The key's slot is locked.
+func (p Pass) meetsGuard(key string) bool {
+	g := &p.d.guards
+
+	return g.Stopping() || g.Gate.StoodSince(p.admitted) || g.Rules.Applies(key)
 }

@@ -103,16 +103,12 @@ func (d *Dispatcher) hotCopy(from Session, _ *command.Command, args [][]byte, w 
 		c, ok = d.observers.HotKeys.Copy(name)
 	case !mayWait && d.long.Load() > 0:
 		return false
-	case d.mayRefuseMiss(db, key): // a copy could say that the key is absent
-	case d.observers.HotKeys.Copied(borrow(name)) && d.guards.Gate.Passed() && !d.importing(slot): // the server holds no peer at the gate
-		s := d.startSample(d.observers.Detector.Pick(slot), slot)
-		value, deadline, err := d.eng.GetIn(db, slot, key, nil)
-		c, ok = hotkey.Copy{Value: value, Found: err == nil}, err == nil || errors.Is(err, errs.ErrNotFound) && !d.importing(slot)
+	case d.observers.HotKeys.Copied(borrow(name)) && d.guards.Gate.Passed(): // the server holds no peer at the gate
+		value, deadline, err := d.read(db, slot, key, nil, math.MaxInt)
+		c = hotkey.Copy{Value: value, Found: err == nil}
+		ok = err == nil || errors.Is(err, errs.ErrNotFound)
 		if deadline > 0 {
 			c.TTL = time.Duration(min(max(deadline-d.eng.Now(), 1), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
-		}
-		if s.weight > 0 {
-			d.count(s, db, slot, borrow(key), false, len(key)+len(value), 1)
 		}
 	}
 	if ok {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -18,44 +19,59 @@ import (
 // importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
 // the lock meanwhile. It returns the lock again, or nil and the reason.
 func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
-	if r.session == nil && !r.mayWait && d.lacks(tx, r.slot, r.db, r.cmd, r.args) { // it was forwarded
+	if tx.Spans() { // only a script that lists keys has one in a cluster
+		tx.Unlock()
+		r.w.Error(errWideImport)
+		return nil, answered
+	}
+
+	window := d.guards.Imports.Window(r.slot)
+	if window == nil || r.onCopy {
+		return tx, notServed
+	}
+
+	keys := r.lacking(nil, tx)
+
+	switch {
+	case len(keys) == 0:
+		return tx, notServed
+	case r.session != nil && r.session.TriesAgain() && window.Slow():
+		tx.Unlock()
+		return d.deferImport(r, window, keys)
+	case !r.mayWait:
 		tx.Unlock()
 		return nil, mustWait
 	}
-	if r.session != nil && d.lacks(tx, r.slot, r.db, r.cmd, r.args) {
-		if d.deferImport(r.session, tx, r.cmd, r.args, r.w) {
-			return nil, answered
-		}
-		if !r.mayWait {
-			return nil, mustWait
-		}
-		tx, _ = d.eng.Lock(r.slot)
+
+	tx, late := d.pull(tx, d.patience(r), r.lacking)
+	if late {
+		keysAreLate(r.slot, r.w)
+		return nil, answered
 	}
-	if tx != nil && r.mayWait {
-		var late bool
-		tx, late = d.fetchKeys(r.ctx, r.session, tx, r.db, r.cmd, r.args)
-		if late {
-			keysAreLate(r.slot, r.w)
-			return nil, answered
-		}
-	}
+
 	return tx, notServed
 }
 
-// fetchKeys chooses how long a command waits in pull. A client that repeats by itself does not
+// lacking implements lack.
+func (r *request) lacking(dst [][]byte, tx *engine.Txn) [][]byte {
+	return lacking(dst, tx, r.db, r.cmd, r.args)
+}
+
+// patience chooses how long a command waits in pull. A client that repeats by itself does not
 // wait long, since other commands wait behind its own.
-func (d *Dispatcher) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
-	var timeout time.Duration
+func (d *Dispatcher) patience(r *request) time.Duration {
 	switch {
-	case s != nil && s.TriesAgain():
-		timeout = pullRetry
-	case d.needsKeys(tx.Slot(), cmd, args):
-		timeout = ServeWait
-		if deadline, ok := ctx.Deadline(); ok {
-			timeout = max(min(timeout, time.Until(deadline)), 1)
-		}
+	case r.session != nil && r.session.TriesAgain():
+		return pullRetry
+	case !d.needsKeys(r.slot, r.cmd, r.args):
+		return 0
 	}
-	return d.pull(tx, timeout, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, db, cmd, args) })
+
+	if deadline, ok := r.ctx.Deadline(); ok {
+		return max(min(ServeWait, time.Until(deadline)), 1)
+	}
+
+	return ServeWait
 }
 
 // pull fetches keys from the previous owner. It unlocks the slot meanwhile and returns the lock
@@ -91,25 +107,16 @@ func (d *Dispatcher) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (he
 }
 
 // deferImport keeps a slow previous owner from holding up a session that many callers share, one
-// round trip for each key. If its client repeats commands, the keys that this one lacks are
-// sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
-// enough. It ends the hold; false: nothing was done.
-func (d *Dispatcher) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	slot, firm := tx.Slot(), d.needsKeys(tx.Slot(), cmd, args)
-	keys, win := lacking(nil, tx, s.DB(), cmd, args), d.guards.Imports.Window(slot)
-	tx.Unlock()
-	if win == nil || !s.TriesAgain() || !win.Slow() {
-		return false
+// round trip for each key. The keys are sent for, and the command is answered TRYAGAIN. One that can
+// do without them gets its lock back once it has waited long enough.
+func (d *Dispatcher) deferImport(r *request, window *transfer.Window, keys [][]byte) (*engine.Txn, outcome) {
+	firm := d.needsKeys(r.slot, r.cmd, r.args)
+	if d.guards.Imports.Request(window, keys, firm) || firm {
+		keysAreLate(r.slot, r.w)
+		return nil, answered
 	}
-	if d.guards.Imports.Request(win, keys, firm) || firm {
-		keysAreLate(slot, w)
-		return true
-	}
-	tx, _ = d.lock(slot, false)
-	if tx != nil {
-		d.under(s, dbOf(s), cmd, args, slot, tx, w)
-	}
-	return tx != nil
+
+	return d.lock(r.slot, r.mayWait)
 }
 
 // lacking appends the names (package dbkey) of a command's keys that may still be at the previous
@@ -132,15 +139,6 @@ func lacking(dst [][]byte, tx *engine.Txn, db dbkey.DB, cmd *command.Command, ar
 		}
 	}
 	return dst
-}
-
-// lacks tells whether there is any such key.
-func (d *Dispatcher) lacks(tx *engine.Txn, slot uint16, db dbkey.DB, cmd *command.Command, args [][]byte) bool {
-	if !d.guards.Imports.Open() || d.guards.Imports.Window(slot) == nil {
-		return false
-	}
-	var room [8][]byte
-	return len(lacking(room[:0], tx, db, cmd, args)) > 0
 }
 
 // decides tells whether a command acts on the absence of a key: a lock would get a second

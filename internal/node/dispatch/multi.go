@@ -165,6 +165,11 @@ func aboutScripts(cmd *command.Command) bool {
 // Transact executes a transaction under one lock of its slot; see server.Handler. Without mayWait
 // it declines long transactions and those with a command that Exec would decline.
 func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) (done bool) {
+	if d.refusesIn(t, w) {
+		d.Forget(s)
+		return true
+	}
+
 	st := openState(s)
 	if mayWait {
 		if !d.fetchScriptsOf(s, t, w) {
@@ -189,8 +194,6 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 			return false
 		case keys != exec.NoKeys && hasSlot && own != slot:
 			w.Error(errCrossSlot)
-			fallthrough
-		case d.Refuses(cmd, w):
 			d.Forget(s)
 			return true
 		case keys != exec.NoKeys:
@@ -237,6 +240,7 @@ func (d *Dispatcher) commit(s Session, t Transaction, slot uint16, tx *engine.Tx
 	switch {
 	case t.Failed():
 		w.Error(errExecAbort)
+	case d.refusesIn(t, w): // again, since it may have waited
 	case changed:
 		w.NullArray()
 	case d.refusesMissIn(t, tx, w):

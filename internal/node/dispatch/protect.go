@@ -140,6 +140,12 @@ func (d *Dispatcher) getRuled(rule *protect.Rule, s Session, slot uint16, key []
 	return true
 }
 
+// underRules tells whether a request may matter to the stampede rules. A replica leaves them to the owner, which
+// alone knows who is loading a key.
+func (d *Dispatcher) underRules(r *request, tx *engine.Txn) bool {
+	return (d.guards.Rules.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) || tx.Spans()) && !r.onCopy
+}
+
 // runProtected is run for a command that is no part of a transaction.
 func (d *Dispatcher) runProtected(r *request, tx *engine.Txn) {
 	q := protect.Read{Reading: protection.Exempt}
@@ -152,6 +158,7 @@ func (d *Dispatcher) runProtected(r *request, tx *engine.Txn) {
 		q.Cmd = r.cmd
 		q.Args = r.args
 		q.W = r.w
+		q.Admitted = d.guards.Gate.Awake()
 	case d.guards.Rules.HasEarly() && protection.Checks(r.cmd.ID, r.args):
 		d.guards.Rules.Checked(tx, protect.CallerOf(connectionOf(r.session)), r.db, r.cmd, r.args)
 	}
@@ -163,7 +170,9 @@ func (d *Dispatcher) runProtected(r *request, tx *engine.Txn) {
 		r.edits = d.guards.Rules.Edits(connectionOf(r.session), !script)
 	}
 	mark := len(r.w.Buf)
+	flushes := d.flushes()
 	d.run(r, tx)
+	r.flushed = tx.Whole() && d.flushes() != flushes
 	if r.edits != nil && !r.gaveUp {
 		r.edits.Settle(tx, patienceOf(r.session))
 		r.edits = nil
@@ -199,6 +208,6 @@ func (d *Dispatcher) noteEdits(r *request, c *exec.Call) {
 func (d *Dispatcher) ResumeRead(ctx context.Context, q *protect.Read) {
 	_ = d.guards.Gate.Wait(d.ctx)
 	if !d.Refuses(q.Cmd, q.W) {
-		d.execute(&request{ctx: ctx, cmd: q.Cmd, args: q.Args, db: q.DB, w: q.W, mayWait: true, resumed: q})
+		d.execute(&request{ctx: ctx, cmd: q.Cmd, args: q.Args, db: q.DB, w: q.W, mayWait: true, resumed: q, admitted: q.Admitted})
 	}
 }

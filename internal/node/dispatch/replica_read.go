@@ -61,7 +61,8 @@ func (d *Dispatcher) answerFromCopy(r *request) bool {
 		return false
 	}
 
-	d.under(r.session, r.db, r.cmd, r.args, r.slot, tx, r.w)
+	// With mayWait even on an event loop, since the caller cannot take a long read back.
+	d.runLocked(&request{session: r.session, cmd: r.cmd, args: r.args, slot: r.slot, db: r.db, w: r.w, mayWait: true, onCopy: true}, tx)
 	d.copyReads.add(r.session)
 
 	return true

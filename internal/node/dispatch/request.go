@@ -9,15 +9,12 @@ import (
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
-	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// This file is the path of a request in a slot that the node serves, from top to bottom. Slots
-// that are changing their owner are in forward.go, transactions in multi.go.
+// This file takes a request to the lock of its slot. guards.go goes on from there.
 
 // request is a command on the node's data.
 type request struct {
@@ -31,6 +28,9 @@ type request struct {
 	mayWait bool // false on an event loop
 
 	mayWiden, wantsAll, trial, gaveUp, onLoop bool // as in exec.Call
+
+	onCopy  bool // its lock is that of a replica
+	flushed bool // it has held all slots, and flushed
 
 	overtaken bool            // by a standstill, and has no reply yet: late.go
 	admitted  selfcheck.Stamp // of a write without a session
@@ -62,7 +62,7 @@ func (d *Dispatcher) ExecIn(slot uint16, s Session, cmd *command.Command, args [
 	if cmd.ID == command.Get {
 		return d.get(s, slot, args[1], w)
 	}
-	return exec.Has(cmd.ID) && !d.guards.Stopping() && !d.guards.Imports.Open() &&
+	return exec.Has(cmd.ID) && !d.guards.Imports.Open() &&
 		d.lockAndRun(&request{ctx: d.ctx, session: s, cmd: cmd, args: args, w: w, slot: slot, db: dbOf(s)}) == answered
 }
 
@@ -105,20 +105,9 @@ func (d *Dispatcher) route(r *request) (done bool) {
 	case keys == exec.NoKeys && r.cmd.ID == command.Scan && wantsSlots(r.args):
 		d.scanWithSlots(r)
 	case r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB:
-		from := len(r.w.Buf)
-		d.flush(r)
-		d.recordFlush(r, from)
-		if d.guards.Rules.Ruled() && exec.ValidFlush(r.args) {
-			d.guards.Rules.Flushed(r.db, r.cmd.ID == command.FlushAll)
-		}
+		d.runFlush(r)
 	case keys == exec.NoKeys:
-		d.run(r, nil)
-		if r.wantsAll {
-			d.runWide(r, false)
-		}
-		if r.cmd.ID == command.ScriptFlush {
-			d.cluster.Scripts.Flushed()
-		}
+		d.runKeyless(r)
 	case d.refreshHints.owes(r.session) && d.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && d.get(r.session, slot, r.args[1], r.w):
 	default:
@@ -131,6 +120,17 @@ func (d *Dispatcher) route(r *request) (done bool) {
 		return d.elsewhere(r)
 	}
 	return true
+}
+
+// runKeyless runs a command that names no key. It holds no slot, so it can change none.
+func (d *Dispatcher) runKeyless(r *request) {
+	d.run(r, nil)
+	if r.wantsAll {
+		d.runWide(r, false)
+	}
+	if r.cmd.ID == command.ScriptFlush {
+		d.cluster.Scripts.Flushed()
+	}
 }
 
 // get answers GET without taking a lock. If it returns false, GET runs like any other command.
@@ -206,34 +206,16 @@ func (d *Dispatcher) lockAndRun(r *request) outcome {
 		defer d.long.Add(-1)
 	}
 	tx, result := d.lock(r.slot, r.mayWait)
-	if tx != nil && d.guards.Imports.Open() {
-		tx, result = d.importKeys(r, tx)
-	}
 	if tx == nil {
 		return result
 	}
-	if d.overtakes(r) {
-		tx.Unlock()
-		return r.putOff()
-	}
-	if d.refusesMiss(r, tx) {
-		tx.Unlock()
-		return answered
-	}
-	r.onLoop = !r.mayWait
-	if d.guards.Rules.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) {
-		d.runProtected(r, tx)
-	} else {
-		d.run(r, tx)
-	}
-	tx.Unlock()
+
+	result = d.runLocked(r, tx)
 	if r.wantsAll {
 		return d.runWide(r, true)
 	}
-	if r.gaveUp {
-		return mustWait
-	}
-	return answered
+
+	return result
 }
 
 // lock locks a slot, or returns nil and the reason. Even without mayWait it waits for an ordinary
@@ -247,74 +229,6 @@ func (d *Dispatcher) lock(slot uint16, mayWait bool) (*engine.Txn, outcome) {
 		tx, _ = d.eng.Lock(slot)
 	}
 	return tx, notServed
-}
-
-// run calls the command's handler. tx is the locked slot, or nil outside of any.
-func (d *Dispatcher) run(r *request, tx *engine.Txn) {
-	c := d.calls.Get().(*exec.Call)
-	// Field by field, since c is empty: a literal would be built and then copied.
-	c.Cmd, c.Args, c.Slot, c.Tx, c.W, c.DB, c.MayWiden = r.cmd, r.args, r.slot, tx, r.w, r.db, r.mayWiden
-	c.Eng, c.Scripts, c.Messages, c.Fields = d.eng, d.env.Scripts, d.env.Messages, d.env.Fields
-	c.Single = d.settings.Single
-	c.Features = d.cluster.Routes().Features
-	c.Databases = d.Databases()
-	c.Trial = r.trial
-	c.OnLoop = r.onLoop
-	c.Long = &d.long
-	if s := r.session; s != nil {
-		if r.cmd.ID.Is(command.Script) {
-			c.Guard = s.Guard()
-			c.Host = d.env.ScriptHost
-		}
-		if !s.Plain() && (r.cmd.HasKeys(r.args) || tx.Whole()) {
-			d.trackReads(s, c)
-		}
-	}
-	if tx != nil && r.cmd.Flags.Has(command.Write) {
-		d.guards.Rules.Survey(tx, r.db, r.cmd, r.args)
-	}
-	if r.edits != nil {
-		d.noteEdits(r, c)
-	}
-	if d.observers.Links.Sampling() {
-		d.sampleReads(r, tx)
-	}
-	picked, mark := d.startSample(d.observers.Detector.Pick(r.slot), r.slot), len(r.w.Buf)
-	exec.Run(c)
-	r.gaveUp = c.GaveUp
-	if r.cmd.ID.Is(command.Script) {
-		r.wantsAll = c.WantsAll
-		replycode.Disarm(r.w, mark)
-	}
-	if c.Lacking != nil {
-		d.fetchForScript(r, c.Lacking, mark)
-	}
-	if r.cmd.ID == command.ObjectFreq {
-		d.rankFrequency(r, mark)
-	} else if picked.weight > 0 && tx != nil && !r.gaveUp {
-		d.countCommand(picked, r, tx, len(r.w.Buf)-mark)
-	}
-	if c.Refused != nil {
-		d.observers.ValueRefused(r.session, r.db, c.Refused.Key, c.Refused.Size)
-	}
-	if c.Omitted != "" && !r.gaveUp && !r.wantsAll { // else the script runs again
-		if s, ok := r.session.(*server.Session); ok {
-			s.NoteOmitted(c.Omitted)
-		}
-	}
-	space := c.Space
-	*c = exec.Call{}
-	c.Space = space
-	d.calls.Put(c)
-}
-
-// under runs a command in a slot that the caller has locked, and unlocks it.
-func (d *Dispatcher) under(s Session, db dbkey.DB, cmd *command.Command, args [][]byte, slot uint16, tx *engine.Txn, w *resp.Writer) {
-	r := request{session: s, cmd: cmd, args: args, slot: slot, db: db, w: w}
-	if !d.refusesMiss(&r, tx) {
-		d.run(&r, tx)
-	}
-	tx.Unlock()
 }
 
 const errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"

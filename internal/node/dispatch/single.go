@@ -69,11 +69,13 @@ func (d *Dispatcher) runSpanning(r *request) (done bool) {
 	if tx == nil {
 		return r.mayWait
 	}
-	flushes := d.flushes()
-	r.onLoop = !r.mayWait
-	d.runProtected(r, tx)
-	d.unlock(r.session, tx, flushes)
-	return !r.gaveUp
+
+	result := d.runLocked(r, tx)
+	if r.flushed {
+		d.recordFlushWithin(r.session)
+	}
+
+	return result == answered
 }
 
 // unlock ends a hold that began after so many flushes, and records one that was done within it.
@@ -81,8 +83,13 @@ func (d *Dispatcher) unlock(s Session, tx *engine.Txn, flushes uint64) {
 	flushed := tx.Whole() && d.flushes() != flushes
 	tx.Unlock()
 	if flushed {
-		d.observers.Record(event.New(event.Flushed, "FLUSHALL/FLUSHDB").By(userOf(s)))
+		d.recordFlushWithin(s)
 	}
+}
+
+// recordFlushWithin follows a hold in which any command may have been the flush.
+func (d *Dispatcher) recordFlushWithin(s Session) {
+	d.observers.Record(event.New(event.Flushed, "FLUSHALL/FLUSHDB").By(userOf(s)))
 }
 
 // transactSingle is Transact under a span.
@@ -91,12 +98,8 @@ func (d *Dispatcher) transactSingle(s Session, t Transaction, w *resp.Writer, ma
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
 		all := exec.OverAllKeys(cmd.ID)
-		switch {
-		case !mayWait && (all || aboutScripts(cmd) || aboutNode(cmd, args)):
+		if !mayWait && (all || aboutScripts(cmd) || aboutNode(cmd, args)) {
 			return false
-		case d.Refuses(cmd, w):
-			d.Forget(s)
-			return true
 		}
 		_, keys := exec.SlotOf(cmd, args)
 		st.keyed = st.keyed || all || keys != exec.NoKeys

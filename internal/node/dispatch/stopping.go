@@ -18,3 +18,18 @@ func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
 	}
 	return write
 }
+
+// refusesIn is Refuses for a transaction, which is refused as a whole.
+func (d *Dispatcher) refusesIn(t Transaction, w *resp.Writer) bool {
+	if !d.guards.Stopping() {
+		return false
+	}
+
+	for i := range t.Len() {
+		if cmd, _ := t.Command(i); refuseWrite(cmd, w) {
+			return true
+		}
+	}
+
+	return false
+}

@@ -31,7 +31,7 @@ func (d *Dispatcher) tryScript(r *request, keys exec.Keys) (done bool) {
 	r.trial = true
 	switch {
 	case keys == exec.NoKeys:
-		d.run(r, nil)
+		d.runKeyless(r)
 		done = true
 	case keys == exec.OneSlot:
 		done = d.lockAndRun(r) == answered
@@ -46,12 +46,8 @@ func (d *Dispatcher) trySpanning(r *request) (ran bool) {
 	span := d.spans.Get().(*engine.Span)
 	defer d.spans.Put(span)
 	tx := d.lockSpan(span, r.w, false, func() { includeKeys(span, r.cmd, r.args) })
-	if tx == nil {
-		return false
-	}
-	d.runProtected(r, tx)
-	tx.Unlock()
-	return true
+
+	return tx != nil && d.runLocked(r, tx) == answered
 }
 
 // compileScript compiles the source of an EVAL before its slot is locked. Running it reports any error.

@@ -33,18 +33,12 @@ func (d *Dispatcher) runWide(r *request, hasKeys bool) outcome {
 		r.w.Error("LOADING the node is stopping")
 		return answered
 	}
-	defer tx.Unlock()
-	switch {
-	case d.overtakes(r):
-		return r.putOff()
-	case hasKeys && !d.eng.Serving(r.slot):
+	if hasKeys && !d.eng.Serving(r.slot) {
+		tx.Unlock()
 		return notServed
-	case d.guards.Imports.Open():
-		r.w.Error(errWideImport)
-	default:
-		d.runProtected(r, tx)
 	}
-	return answered
+
+	return d.runLocked(r, tx)
 }
 
 // runQueued runs a command of a transaction that holds a slot. A proxy's script without keys is undone if it lists keys, so

@@ -97,7 +97,7 @@ func (s *Service) park(q *Read, told protection.Wait, until int64) *waiter {
 	w.until.Store(until)
 	w.came = s.order.Add(1)
 	w.told = told
-	w.read = Read{Caller: q.Caller, Cmd: q.Cmd, DB: q.DB, Patience: q.Patience, waiter: w}
+	w.read = Read{Caller: q.Caller, Cmd: q.Cmd, DB: q.DB, Patience: q.Patience, Admitted: q.Admitted, waiter: w}
 	for _, arg := range q.Args {
 		w.read.Args = append(w.read.Args, bytes.Clone(arg))
 	}
