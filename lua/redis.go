@@ -194,6 +194,32 @@ func (s *state) writeLog(*vm.State) int {
 			line = append(append(line, text[:min(len(text), maxLogBytes-len(line))]...), ' ')
 		}
 	}
-	s.log.Log(context.Background(), logLevels[level], "script", "text", strings.TrimSuffix(string(line), " "))
+	l := logLine{logLevels[level], strings.TrimSuffix(string(line), " ")}
+	if s.script.IsAttempt() {
+		s.heldLines = append(s.heldLines, l)
+	} else {
+		l.writeTo(s.log)
+	}
 	return 0
+}
+
+// logLine is one call of redis.log.
+type logLine struct {
+	level slog.Level
+	text  string
+}
+
+func (l logLine) writeTo(log *slog.Logger) {
+	log.Log(context.Background(), l.level, "script", "text", l.text)
+}
+
+// endHeldLines writes those of an attempt that counts, and drops the others.
+func (s *state) endHeldLines() {
+	if !s.script.WillBeUndone() {
+		for _, l := range s.heldLines {
+			l.writeTo(s.log)
+		}
+	}
+
+	s.heldLines = nil
 }

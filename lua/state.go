@@ -36,6 +36,8 @@ type state struct {
 	mark       int // where the script's reply starts
 	logged     int // calls of redis.log
 
+	heldLines []logLine // of an attempt, until it is known whether that counts
+
 	// For redis.call. redis.setresp sets w.Proto.
 	args     [][]byte
 	argBytes []byte // behind args
@@ -94,6 +96,9 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 	before := r.W.Buf
 	s.mark, s.logged, s.w.Proto = len(before), 0, 2
 	s.w.Limit = max(r.LargestReply(), MaxString)
+	if r.IsAttempt() {
+		s.libraries.Seed(r.Seed())
+	}
 	body := func() {
 		s.keys.fill(s.State, r.Keys)
 		s.argv.fill(s.State, r.Args)
@@ -105,6 +110,7 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 	} else {
 		err = s.Run(body)
 	}
+	s.endHeldLines()
 	if err == nil && r.Killed() { // at its very end, and a write may have been refused
 		err = &vm.Error{Stop: exec.ScriptKilled}
 	}
@@ -131,6 +137,9 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 func (s *state) logEnd(k *kept, why string) {
 	const first, every = 10, 100
 
+	if s.script.WillBeUndone() { // it has run on keys that only seemed absent
+		return
+	}
 	if times := k.ended.Add(1); times <= first || times%every == 0 {
 		s.log.Warn("a script was ended, and is rolled back", "sha", k.sha, "why", why, "times", times)
 	}

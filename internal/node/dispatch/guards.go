@@ -55,6 +55,9 @@ func (d *Dispatcher) run(r *request, tx *engine.Txn) {
 	c.Trial = r.trial
 	c.OnLoop = r.onLoop
 	c.Long = &d.long
+	if r.script != nil && r.cmd.ID.Is(command.Script) && d.importing(r.slot) {
+		c.Attempts = r.script.attempts
+	}
 	if s := r.session; s != nil {
 		if r.cmd.ID.Is(command.Script) {
 			c.Guard = s.Guard()
@@ -81,7 +84,7 @@ func (d *Dispatcher) run(r *request, tx *engine.Txn) {
 		replycode.Disarm(r.w, mark)
 	}
 	if c.Lacking != nil {
-		d.fetchForScript(r, c.Lacking, mark)
+		r.script.lacked = c.Lacking
 	}
 	if r.cmd.ID == command.ObjectFreq {
 		d.rankFrequency(r, mark)

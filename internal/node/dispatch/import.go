@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
 // While a slot is being imported, a command first fetches those of its keys that may still be
@@ -30,12 +30,25 @@ func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcom
 		return tx, notServed
 	}
 
+	isScript := r.cmd.ID.Is(command.Script)
+	if isScript && !r.mayWait { // the import has begun since tryScript looked
+		tx.Unlock()
+		return nil, mustWait
+	}
+	if isScript && r.script == nil {
+		r.script = scriptImportOf(r)
+	}
+
 	keys := r.lacking(nil, tx)
 
 	switch {
+	case len(keys) == 0 && isScript && r.script.runsInCircles():
+		tx.Unlock()
+		answerLate(r)
+		return nil, answered
 	case len(keys) == 0:
 		return tx, notServed
-	case r.session != nil && r.session.TriesAgain() && window.Slow():
+	case r.triesAgain() && window.Slow():
 		tx.Unlock()
 		return d.deferImport(r, window, keys)
 	case !r.mayWait:
@@ -43,9 +56,14 @@ func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcom
 		return nil, mustWait
 	}
 
-	tx, late := d.pull(tx, d.patience(r), r.lacking)
+	patience := d.patience(r)
+	if isScript {
+		patience = r.script.left(patience)
+	}
+
+	tx, late := d.pull(tx, patience, r.lacking)
 	if late {
-		keysAreLate(r.slot, r.w)
+		answerLate(r)
 		return nil, answered
 	}
 
@@ -54,14 +72,21 @@ func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcom
 
 // lacking implements lack.
 func (r *request) lacking(dst [][]byte, tx *engine.Txn) [][]byte {
-	return lacking(dst, tx, r.db, r.cmd, r.args)
+	if r.script != nil {
+		dst = r.script.lacking(dst, tx)
+	}
+
+	return exec.AppendLacking(dst, tx, r.db, r.cmd, r.args)
 }
+
+// triesAgain tells whether the request's client repeats it by itself after TRYAGAIN, as a proxy and the SDK do.
+func (r *request) triesAgain() bool { return r.session != nil && r.session.TriesAgain() }
 
 // patience chooses how long a command waits in pull. A client that repeats by itself does not
 // wait long, since other commands wait behind its own.
 func (d *Dispatcher) patience(r *request) time.Duration {
 	switch {
-	case r.session != nil && r.session.TriesAgain():
+	case r.triesAgain():
 		return pullRetry
 	case !d.needsKeys(r.slot, r.cmd, r.args):
 		return 0
@@ -112,33 +137,11 @@ func (d *Dispatcher) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (he
 func (d *Dispatcher) deferImport(r *request, window *transfer.Window, keys [][]byte) (*engine.Txn, outcome) {
 	firm := d.needsKeys(r.slot, r.cmd, r.args)
 	if d.guards.Imports.Request(window, keys, firm) || firm {
-		keysAreLate(r.slot, r.w)
+		answerLate(r)
 		return nil, answered
 	}
 
 	return d.lock(r.slot, r.mayWait)
-}
-
-// lacking appends the names (package dbkey) of a command's keys that may still be at the previous
-// owner of the slot that is held.
-func lacking(dst [][]byte, tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][]byte) [][]byte {
-	if cmd.Overwrites(args) {
-		return dst
-	}
-	if other, key, ok := cmd.Destination(args); ok && other != db {
-		tx.Select(other)
-		if tx.Untouched(key) {
-			dst = append(dst, dbkey.Name(other, key))
-		}
-	}
-	tx.Select(db)
-	var room [32]int
-	for _, k := range cmd.AppendKeys(room[:0], args) {
-		if tx.Untouched(args[k]) {
-			dst = append(dst, dbkey.Name(db, args[k]))
-		}
-	}
-	return dst
 }
 
 // decides tells whether a command acts on the absence of a key: a lock would get a second
@@ -183,19 +186,6 @@ func (d *Dispatcher) prefetch(slot uint16, db dbkey.DB, key []byte) {
 	}
 }
 
-// fetchForScript sends for the keys that a script has missed in another database, and replaces its
-// reply, which begins at mark. The script was undone, and its slot is still locked.
-func (d *Dispatcher) fetchForScript(r *request, names [][]byte, mark int) {
-	slot := r.slot
-	d.guards.Imports.Background(func(context.Context) {
-		if w := d.guards.Imports.Window(slot); w != nil {
-			d.guards.Imports.Request(w, names, true)
-		}
-	})
-	r.w.Buf = r.w.Buf[:mark]
-	keysAreLate(slot, r.w)
-}
-
 // lack appends the keys of a request that may still be at the previous owner of the slot held.
 type lack func(dst [][]byte, tx *engine.Txn) [][]byte
 
@@ -206,29 +196,25 @@ func keysAreLate(slot uint16, w *resp.Writer) {
 	w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " has moved and its previous owner has not sent the key yet; nothing was executed, repeat the command")
 }
 
-// importAll is pull for transactions. It returns nil if it has answered with an error or, with
-// again, if it would have to wait.
-func (d *Dispatcher) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lacks lack) (held *engine.Txn, again bool) {
-	if !mayWait && tx.Window() != 0 && len(lacks(nil, tx)) > 0 {
-		tx.Unlock()
-		return nil, true
-	}
-	for late := false; tx != nil; tx = d.await(nil, slot, w) { // it has moved on already
-		held, late = d.pull(tx, ServeWait, lacks)
+// importAll is pull for transactions. It returns nil if it has answered with an error.
+func (d *Dispatcher) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, patience time.Duration, lacks lack) *engine.Txn {
+	for ; tx != nil; tx = d.await(nil, slot, w) { // it has moved on already
+		held, late := d.pull(tx, patience, lacks)
 		if late {
 			keysAreLate(slot, w)
 		}
 		if late || held != nil {
-			break
+			return held
 		}
 	}
-	return held, false
+
+	return nil
 }
 
 // lackingOfWatch returns what the keys of a WATCH lack.
 func lackingOfWatch(db dbkey.DB, args [][]byte) lack {
 	watch := command.ByID(command.Watch)
-	return func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, db, watch, args) }
+	return func(dst [][]byte, tx *engine.Txn) [][]byte { return exec.AppendLacking(dst, tx, db, watch, args) }
 }
 
 // lackingOf returns what the commands of a transaction lack.
@@ -237,7 +223,7 @@ func lackingOf(t Transaction) lack {
 		var room [8][]byte
 		for i := range t.Len() {
 			cmd, args := t.Command(i)
-			for _, k := range lacking(room[:0], tx, t.DB(i), cmd, args) { // valid until the next command is asked for
+			for _, k := range exec.AppendLacking(room[:0], tx, t.DB(i), cmd, args) { // valid until the next command is asked for
 				dst = append(dst, slices.Clone(k))
 			}
 		}

@@ -5,8 +5,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
-	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -48,6 +46,7 @@ func (d *Dispatcher) beginsAnew(ctx context.Context, r *request, mark int) bool 
 
 	r.ctx = ctx // a wait has replaced it
 	r.overtaken = false
+	r.script = nil // its times are from before the standstill
 	r.w.Buf = r.w.Buf[:mark]
 
 	refusal := d.lateRefusal(r)
@@ -84,24 +83,4 @@ func (d *Dispatcher) lateRefusal(r *request) string {
 	}
 
 	return ""
-}
-
-// lockForExec is lockWithKeys for a transaction.
-func (d *Dispatcher) lockForExec(s Session, t Transaction, slot uint16, w *resp.Writer, mayWait bool) *engine.Txn {
-	r := request{session: s, cmd: command.ByID(command.Exec), w: w}
-	mark := len(w.Buf)
-
-	for {
-		tx := d.lockWithKeys(s, slot, w, mayWait, lackingOf(t))
-		if tx != nil {
-			if !d.overtakes(&r) {
-				return tx
-			}
-			tx.Unlock()
-		}
-
-		if !mayWait || !d.beginsAnew(d.ctx, &r, mark) {
-			return nil
-		}
-	}
 }

@@ -87,9 +87,16 @@ func (d *Dispatcher) lockWithKeys(s Session, slot uint16, w *resp.Writer, mayWai
 	if tx == nil && mayWait {
 		tx = d.await(s, slot, w)
 	}
-	if tx != nil && d.guards.Imports.Open() {
-		tx, _ = d.importAll(tx, slot, w, mayWait, lacks)
+
+	switch {
+	case tx == nil || !d.guards.Imports.Open():
+	case mayWait:
+		return d.importAll(tx, slot, w, ServeWait, lacks)
+	case tx.Window() != 0 && len(lacks(nil, tx)) > 0:
+		tx.Unlock()
+		return nil
 	}
+
 	return tx
 }
 
@@ -204,8 +211,9 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 		d.observers.Keyless(s)
 	}
 	var tx *engine.Txn
+	var script *scriptImport
 	if hasSlot {
-		tx = d.lockForExec(s, t, slot, w, mayWait)
+		tx, script = d.lockForExec(s, t, slot, w, mayWait)
 		if tx == nil {
 			if mayWait {
 				d.Forget(s)
@@ -213,13 +221,37 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 			return mayWait
 		}
 	}
-	d.commit(s, t, slot, tx, w)
+	d.commit(s, t, slot, tx, script, w)
 	return true
+}
+
+// lockForExec is lockWithKeys for a transaction, with the guards of runLocked that may make it wait. The others are in
+// commit. script is nil unless it has scripts and its slot is being imported.
+func (d *Dispatcher) lockForExec(s Session, t Transaction, slot uint16, w *resp.Writer, mayWait bool) (_ *engine.Txn, script *scriptImport) {
+	r := request{session: s, cmd: command.ByID(command.Exec), slot: slot, w: w}
+	mark := len(w.Buf)
+
+	for {
+		tx := d.lockWithKeys(s, slot, w, mayWait, lackingOf(t))
+		if tx != nil && d.importing(slot) && stateOf(s).keyed && exec.LastScript(t) >= 0 {
+			tx = d.importForScripts(&r, t, tx)
+		}
+		if tx != nil {
+			if !d.overtakes(&r) {
+				return tx, r.script
+			}
+			tx.Unlock()
+		}
+
+		if !mayWait || !d.beginsAnew(d.ctx, &r, mark) {
+			return nil, nil
+		}
+	}
 }
 
 // commit checks the watches and executes a transaction, and unlocks tx. That is nil if the
 // transaction needs no lock.
-func (d *Dispatcher) commit(s Session, t Transaction, slot uint16, tx *engine.Txn, w *resp.Writer) {
+func (d *Dispatcher) commit(s Session, t Transaction, slot uint16, tx *engine.Txn, script *scriptImport, w *resp.Writer) {
 	if !exec.ReserveReply(d.eng, tx, t, w) {
 		tx.Unlock()
 		return // the server calls again with a larger buffer
@@ -245,7 +277,7 @@ func (d *Dispatcher) commit(s Session, t Transaction, slot uint16, tx *engine.Tx
 		w.NullArray()
 	case d.refusesMissIn(t, tx, w):
 	case exec.Claim(d.eng, tx, t, w):
-		later = d.transact(s, t, slot, tx, w)
+		later = d.transact(s, t, slot, tx, script, w)
 	}
 	if tx != nil {
 		d.unlock(s, tx, flushes)
@@ -257,7 +289,7 @@ func (d *Dispatcher) commit(s Session, t Transaction, slot uint16, tx *engine.Tx
 
 // transact executes the queued commands. Once the reply exceeds the output limit, the rest are
 // executed without replies.
-func (d *Dispatcher) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w *resp.Writer) (later []postponed) {
+func (d *Dispatcher) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, script *scriptImport, w *resp.Writer) (later []postponed) {
 	mark := len(w.Buf)
 	w.Array(t.Len())
 	over := false
@@ -286,7 +318,7 @@ func (d *Dispatcher) transact(s Session, t Transaction, slot uint16, tx *engine.
 			later = append(later, postponed{i, start})
 			continue
 		default:
-			d.runQueued(&request{session: s, cmd: cmd, args: args, slot: slot, db: t.DB(i), w: w, edits: edits}, tx)
+			d.runQueued(&request{session: s, cmd: cmd, args: args, slot: slot, db: t.DB(i), w: w, edits: edits, script: script}, tx)
 		}
 		now := d.clock.Elapsed()
 		if denied != "" {

@@ -175,8 +175,8 @@ func (d *Dispatcher) runProtected(r *request, tx *engine.Txn) {
 	r.flushed = tx.Whole() && d.flushes() != flushes
 	if r.edits != nil && !r.gaveUp {
 		r.edits.Settle(tx, patienceOf(r.session))
-		r.edits = nil
 	}
+	r.edits = nil
 	if q.Reading != protection.Exempt {
 		d.guards.Rules.Answered(&q, tx, mark)
 	}

@@ -37,6 +37,7 @@ type request struct {
 
 	edits   *protect.Edits // of its hold, if that may matter to the database
 	resumed *protect.Read  // it has waited for another client's load
+	script  *scriptImport  // of a script whose slot is being imported
 }
 
 // Exec executes a client's command; see server.Handler. Without mayWait it declines whatever may
@@ -205,17 +206,22 @@ func (d *Dispatcher) lockAndRun(r *request) outcome {
 		d.long.Add(1)
 		defer d.long.Add(-1)
 	}
-	tx, result := d.lock(r.slot, r.mayWait)
-	if tx == nil {
-		return result
-	}
 
-	result = d.runLocked(r, tx)
-	if r.wantsAll {
-		return d.runWide(r, true)
-	}
+	for {
+		tx, result := d.lock(r.slot, r.mayWait)
+		if tx == nil {
+			return result
+		}
 
-	return result
+		result = d.runLocked(r, tx)
+		if r.wantsAll {
+			return d.runWide(r, true)
+		}
+		if !r.gaveUp || r.script == nil {
+			return result
+		}
+		r.gaveUp = false // the attempt has lacked keys, which runLocked will fetch
+	}
 }
 
 // lock locks a slot, or returns nil and the reason. Even without mayWait it waits for an ordinary

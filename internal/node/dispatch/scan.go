@@ -136,7 +136,7 @@ func (d *Dispatcher) fetchListed(ctx context.Context, db dbkey.DB, slot uint16, 
 		tx, _ := d.eng.Lock(slot)
 		if tx != nil {
 			tx, _ = d.pull(tx, transfer.ListTimeout, func(dst [][]byte, tx *engine.Txn) [][]byte {
-				return lacking(dst, tx, db, command.ByID(command.Exists), args)
+				return exec.AppendLacking(dst, tx, db, command.ByID(command.Exists), args)
 			})
 		}
 		if tx == nil {

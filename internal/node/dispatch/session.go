@@ -19,9 +19,10 @@ type clientState struct {
 	wide   bool   // it has commands over the whole node
 	hinted uint64 // the last round in which it got a refresh hint
 
-	patience *protection.Patience // nil until one of its reads has waited
-	seen     *protection.Seen     // nil until it reads while a rule has early
-	scripts  scriptLookups
+	patience       *protection.Patience // nil until one of its reads has waited
+	seen           *protection.Seen     // nil until it reads while a rule has early
+	scripts        scriptLookups
+	refusedScripts refusedScripts
 
 	notes any // see Notes
 }

@@ -105,7 +105,7 @@ func (d *Dispatcher) transactSingle(s Session, t Transaction, w *resp.Writer, ma
 		st.keyed = st.keyed || all || keys != exec.NoKeys
 	}
 	if !st.keyed && st.watch.Keys() == 0 {
-		d.commit(s, t, 0, nil, w)
+		d.commit(s, t, 0, nil, nil, w)
 		return true
 	}
 	span := d.spans.Get().(*engine.Span)
@@ -118,7 +118,7 @@ func (d *Dispatcher) transactSingle(s Session, t Transaction, w *resp.Writer, ma
 		}
 	})
 	if tx != nil {
-		d.commit(s, t, tx.Slot(), tx, w)
+		d.commit(s, t, tx.Slot(), tx, nil, w)
 	} else if mayWait {
 		d.Forget(s)
 	}

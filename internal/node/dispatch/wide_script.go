@@ -50,4 +50,7 @@ func (d *Dispatcher) runQueued(r *request, tx *engine.Txn) {
 	if r.wantsAll {
 		r.w.Error(errWideRouted)
 	}
+	if r.gaveUp {
+		d.refuseQueuedScript(r.slot, r.script.lacked, r.w)
+	}
 }

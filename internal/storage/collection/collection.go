@@ -6,6 +6,8 @@
 // a time, and allocates nothing once its buffers have grown.
 package collection
 
+import "math/rand/v2"
+
 // Kind is the data type of a collection. The numbers are those of engine.Type.
 type Kind uint8
 
@@ -75,6 +77,8 @@ type Collection struct {
 	Prepared bool
 	// Expected is how many elements Load will get, if that is known.
 	Expected int
+	// Dice makes the choice of random elements repeatable. It may be nil.
+	Dice *rand.Rand
 
 	kind    Kind
 	shape   shape
@@ -130,6 +134,7 @@ func (c *Collection) reset(kind Kind) {
 	c.thinned = false
 	c.Prepared = false
 	c.Expected = 0
+	c.Dice = nil
 }
 
 // Close lets go of what c has borrowed, and of large buffers.

@@ -99,10 +99,19 @@ func (c *Collection) At(rank int) *Element {
 	return c.lend(&e)
 }
 
+// Roll returns a random number below n.
+func (c *Collection) Roll(n int) int {
+	if c.Dice != nil {
+		return c.Dice.IntN(n)
+	}
+
+	return rand.IntN(n)
+}
+
 // Random returns any element with the same probability. Len must not be 0.
 func (c *Collection) Random() *Element {
 	for {
-		if el := c.At(rand.IntN(c.stored())); el != nil {
+		if el := c.At(c.Roll(c.stored())); el != nil {
 			return el
 		}
 	}
@@ -113,7 +122,7 @@ func (c *Collection) Sample(n int, visit func(*Element) bool) {
 	left := c.Len()
 	if n > left/16 { // selection sampling: Knuth, TAOCP volume 2, algorithm 3.4.2 S
 		c.Each(func(el *Element) bool {
-			chosen := rand.IntN(left) < n
+			chosen := c.Roll(left) < n
 			left--
 			if !chosen {
 				return true
@@ -124,7 +133,7 @@ func (c *Collection) Sample(n int, visit func(*Element) bool) {
 		return
 	}
 	for seen := map[int]bool{}; len(seen) < n; {
-		rank := rand.IntN(c.stored())
+		rank := c.Roll(c.stored())
 		if el := c.At(rank); el != nil && !seen[rank] {
 			seen[rank] = true
 			if !visit(el) {

@@ -46,6 +46,7 @@ type Undo struct {
 	abandoned bool
 	restoring bool
 	small     bool // see KeepSmall
+	kept      bool // see Keep
 
 	need     Need
 	reserved int64
@@ -83,6 +84,12 @@ func (e *Engine) NewUndo(t *Txn, outlet Outlet) *Undo {
 // KeepSmall makes Save fail where the log would pass undoFree bytes. In return it is never abandoned for its size.
 func (u *Undo) KeepSmall() { u.small = true }
 
+// Keep makes Save fail once the logs have passed their bound. In return this one is not abandoned for its size.
+func (u *Undo) Keep() { u.kept = true }
+
+// Abandoned tells whether Rollback would fail because the logging has ended.
+func (u *Undo) Abandoned() bool { return u.abandoned }
+
 // Save remembers a key of the selected database that is about to change. After errs.ErrNoMemory, Rollback may find no room
 // for it. Borrowed values are invalid afterwards. A log that grows beyond its bound is abandoned.
 func (u *Undo) Save(key []byte) error { return u.save(key, false) }
@@ -91,7 +98,7 @@ func (u *Undo) save(key []byte, forEdit bool) error {
 	if u.abandoned {
 		return nil
 	}
-	if u.small && u.size > undoFree {
+	if (u.small && u.size > undoFree) || (u.kept && u.overBound()) {
 		return errs.ErrNoMemory
 	}
 	t := u.t
@@ -147,7 +154,7 @@ func (u *Undo) add(key []byte, forEdit bool) bool {
 		k.body.users++
 		k.body.keeper, u.bodies = u, append(u.bodies, k.body)
 	}
-	if !u.charge(savedBytes + len(key) + len(value)) {
+	if !u.charge(savedBytes+len(key)+len(value)) && !u.kept {
 		u.Abandon()
 		return true
 	}
@@ -163,10 +170,15 @@ func (u *Undo) add(key []byte, forEdit bool) bool {
 		}
 	}
 	u.enter(len(u.saved) - 1)
+	u.attach(s)
+	return true
+}
+
+// attach begins the holding back in a shard.
+func (u *Undo) attach(s *shard) {
 	if s.undo == nil {
 		s.undo, u.shards = u, append(u.shards, s)
 	}
-	return true
 }
 
 // enter puts saved[i] into the index.
@@ -354,5 +366,6 @@ func emptied[T any](list []T) []T {
 
 func (u *Undo) recycle() {
 	u.t, u.outlet, u.abandoned, u.restoring, u.small = nil, nil, false, false, false
+	u.kept = false
 	u.e.undos.Put(u)
 }

@@ -182,9 +182,25 @@ func (u *Undo) addNote(slot uint16, db DB, name, message []byte) (position int32
 
 // Trim abandons the log if what it holds back has taken it beyond its bound. Call it between commands.
 func (u *Undo) Trim() {
-	if u.drawn > 0 && u.e.undoBytes.Load() > maxUndo {
+	if u.overBound() && !u.kept {
 		u.Abandon()
 	}
+}
+
+func (u *Undo) overBound() bool { return u.drawn > 0 && u.e.undoBytes.Load() > maxUndo }
+
+// HoldOperations holds back what the Listener hears of the hold's slot from now on, and not only from the first Save.
+func (u *Undo) HoldOperations() { u.attach(u.t.s) }
+
+// hidesFromWindow tells whether a key has had a change of which the import window has yet to hear. u may be nil.
+func (u *Undo) hidesFromWindow(h uint64, key []byte) bool {
+	if u == nil {
+		return false
+	}
+
+	k := u.find(h, key)
+
+	return k != nil && k.to&toWindow != 0
 }
 
 // HoldMessage publishes a message at Commit, or at once if the log is abandoned. It counts once for

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"math"
-	"math/rand/v2"
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/lib/glob"
@@ -258,6 +257,7 @@ func (c *Call) randomElement(typ engine.Type) {
 		c.W.Null()
 	default:
 		v.NamesOnly = true
+		v.Dice = c.Attempts.dice()
 		c.bulk(v.Random().Member)
 	}
 }
@@ -273,6 +273,7 @@ func (c *Call) randomElements(typ engine.Type, count int64, l layout) {
 		return
 	}
 	v.NamesOnly = l&withValue == 0
+	v.Dice = c.Attempts.dice()
 	c.answerFrom(v)
 	switch {
 	case count == 0 || v.Len() == 0:
@@ -316,7 +317,7 @@ func (c *Call) draw(v *view, n int, l layout) {
 		return
 	}
 	for range n {
-		i := rand.IntN(len(work.ends) - 1)
+		i := v.Roll(len(work.ends) - 1)
 		if element := work.text[work.ends[i]:work.ends[i+1]]; c.takes(len(element)) {
 			w.Raw(element)
 		}

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -19,7 +18,6 @@ const (
 
 	errSwapInCluster = "ERR SWAPDB is not allowed in cluster mode: the nodes cannot swap at one moment, and keys move between them; " +
 		"let the clients select the other database, or use a single node"
-	errKeysElsewhere = "ERR the keys of the script have not arrived in this database yet"
 )
 
 // keyspace returns the operations on all keys of the selected database.
@@ -190,34 +188,7 @@ func (r *Script) selectDB(c *Call) {
 	if c.Tx != nil {
 		c.Tx.Select(db)
 	}
-	// The caller has fetched the script's keys only in the database in which it began.
-	if c.Tx != nil && db != r.began && c.Tx.Window() != 0 {
-		for _, key := range r.Keys {
-			if c.Tx.Untouched(key) {
-				c.Lacking = append(c.Lacking, dbkey.Append(nil, db, key))
-			}
-		}
-	}
-	if c.Lacking != nil {
-		c.W.Error(errKeysElsewhere)
-		return
-	}
 	c.W.Simple("OK")
-}
-
-// lacksDestination reports whether the key that MOVE or COPY would write for a script may still be
-// at the slot's previous owner, and notes it as selectDB does.
-func (c *Call) lacksDestination() bool {
-	db, key, ok := c.Cmd.Destination(c.Args)
-	if !ok || c.Tx == nil || db == c.DB || c.Tx.Window() == 0 {
-		return false
-	}
-	c.Tx.Select(db)
-	defer c.Tx.Select(c.DB)
-	if c.Tx.Untouched(key) {
-		c.Lacking = append(c.Lacking, dbkey.Append(nil, db, key))
-	}
-	return c.Lacking != nil
 }
 
 // saveDestination is Undo.Save for the key that MOVE or COPY ... DB writes.

@@ -57,9 +57,10 @@ type Call struct {
 	// Omitted is set by a script that has called a command which only Redis's scripts have, even if it
 	// has caught the error.
 	Omitted string
-	// Lacking is set by a script that was undone because it went to another database, in which its
-	// keys may still be at the slot's previous owner. It has their names (package dbkey).
-	Lacking [][]byte
+	// Attempts is set for a script while its slot is imported. If it has met keys that may still be at the
+	// previous owner, it gives up, and Lacking has their names (package dbkey).
+	Attempts *Attempts
+	Lacking  [][]byte
 	// MayWiden says that the caller can run a script again under a hold of all shards. WantsAll asks
 	// for that: the script has listed keys, was undone, and has not answered.
 	MayWiden, WantsAll bool

@@ -173,7 +173,7 @@ func ValidFlush(args [][]byte) bool {
 
 // serverTime: TIME. The clock counts milliseconds, so microseconds end in 000.
 func serverTime(c *Call) {
-	now := c.Eng.Lead().ToWall(c.Eng.Now())
+	now := c.Attempts.time(c.Eng.Lead().ToWall(c.Eng.Now()))
 	var room [20]byte
 	c.W.Array(2)
 	c.W.Bulk(strconv.AppendInt(room[:0], now/1000, 10))

@@ -65,7 +65,6 @@ type Script struct {
 	W        *resp.Writer
 
 	inner   Call         // for the commands of the script
-	began   engine.DB    // the database of its caller
 	outcome atomic.Int32 // 0, then scriptWrote or scriptKilled for good
 
 	undo    *engine.Undo // nil until it writes or publishes
@@ -90,6 +89,10 @@ const (
 func (r *Script) Call(args [][]byte, w *resp.Writer) {
 	if r.narrow { // it has caught the error; nothing that it does now will count
 		w.Error(errScriptRefused)
+		return
+	}
+	if a := r.inner.Attempts; a != nil && a.halted {
+		w.Error(errKeysElsewhere)
 		return
 	}
 	r.inner.Args, r.inner.W = args, w
@@ -170,7 +173,7 @@ func eval(c *Call) {
 	}
 	r := executions.Get().(*Script)
 	r.Keys, r.Args, r.W, r.ReadOnly = rest[:n], rest[n:], c.W, c.Cmd.Flags.Has(command.ReadOnly)
-	r.inner, r.began = *c, c.DB
+	r.inner = *c
 	defer func() {
 		c.Refused = r.inner.Refused
 		c.Omitted = r.inner.Omitted
@@ -187,24 +190,22 @@ func eval(c *Call) {
 	}
 	r.inner.scripted = true
 	mark := len(c.W.Buf)
-	if c.Trial {
+	discarded := false
+	switch {
+	case c.Trial:
 		r.try(c, mark)
-	} else {
+		discarded = r.gaveUp
+	case c.Attempts != nil:
+		discarded = r.attempt(c, mark)
+	default:
 		c.Scripts.Run(r)
 	}
-	if r.gaveUp {
-		return
-	}
-	if r.inner.Lacking != nil || r.narrow {
-		c.Lacking = r.inner.Lacking
-		r.Ended()
-		c.W.Buf = c.W.Buf[:mark]
-		c.W.Error(errKeysElsewhere)
-	}
-	if !r.conclude(mark) {
-		c.Lacking = nil // it must not be repeated
-	} else if r.narrow {
-		c.W.Buf, c.WantsAll = c.W.Buf[:mark], true
+	switch {
+	case discarded:
+	case r.narrow:
+		c.WantsAll = r.undoAll(mark, errScriptRefused)
+	default:
+		r.conclude(mark)
 	}
 	if r.inner.DB != c.DB && c.Tx != nil {
 		c.Tx.Select(c.DB)
@@ -250,7 +251,7 @@ func (c *Call) fromScript(r *Script) {
 		c.W.Error(errScriptWrite)
 	case hasKeys && !c.owns():
 		c.W.Error(errScriptSlot)
-	case c.Lacking != nil || c.lacksDestination():
+	case hasKeys && c.Attempts != nil && !r.noteLacking(c):
 		c.W.Error(errKeysElsewhere)
 	case cmd.ID == command.Select:
 		r.selectDB(c)

@@ -28,19 +28,8 @@ func (r *Script) GaveUp() bool { return r.gaveUp }
 func (r *Script) try(c *Call, mark int) {
 	hits, misses := c.Tx.Counted()
 	c.Scripts.(Trier).Try(r)
-	if !r.gaveUp {
-		return
-	}
-	if c.Tx != nil {
-		nowHits, nowMisses := c.Tx.Counted()
-		c.Tx.Uncount(nowHits-hits, nowMisses-misses)
-	}
-	r.inner.Refused = nil
-	r.Ended()
-	c.W.Buf = c.W.Buf[:mark]
-	c.W.Error(errGaveUp)
-	if r.conclude(mark) {
-		c.W.Buf, c.GaveUp = c.W.Buf[:mark], true
+	if r.gaveUp {
+		r.takeBack(c, mark, hits, misses, errGaveUp)
 	}
 }
 

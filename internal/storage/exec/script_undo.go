@@ -35,6 +35,9 @@ func (r *Script) write(c *Call) {
 		Run(c)
 	case c.Trial:
 		r.GiveUp()
+	case c.Attempts.willBeUndone():
+		c.Attempts.halted = true
+		c.W.Error(errKeysElsewhere)
 	case !c.Cmd.Flags.Has(command.DenyOOM): // DEL must work in a full node, even without a way back
 		Run(c)
 	default:
@@ -85,7 +88,9 @@ func (r *Script) publish(c *Call) {
 	r.begin()
 	shard := c.Cmd.ID == command.SPublish
 	receivers := c.Messages.Receivers(c.Args[1], shard)
-	r.undo.HoldMessage(c.Args[1], c.Args[2], shard, receivers)
+	if !c.Attempts.willBeUndone() {
+		r.undo.HoldMessage(c.Args[1], c.Args[2], shard, receivers)
+	}
 	c.W.Int(int64(receivers))
 }
 
@@ -112,6 +117,39 @@ func (o *outlet) Read(key []byte) { o.inner.Read(key) }
 
 func (o *outlet) Publish(channel, message []byte, shard bool) {
 	o.inner.Messages.Publish(channel, message, shard)
+}
+
+// takeBack ends a script that is to run again, and sets c.GaveUp. hits and misses are the counts from before it. If it
+// could not be undone, it fails with the reason, and takeBack returns false.
+func (r *Script) takeBack(c *Call, mark, hits, misses int, reason string) bool {
+	c.uncountSince(hits, misses)
+	r.inner.Refused = nil
+	c.GaveUp = r.undoAll(mark, reason)
+
+	return c.GaveUp
+}
+
+// uncountSince takes back the hits and misses that the hold has counted beyond the given ones.
+func (c *Call) uncountSince(hits, misses int) {
+	if c.Tx != nil {
+		nowHits, nowMisses := c.Tx.Counted()
+		c.Tx.Uncount(nowHits-hits, nowMisses-misses)
+	}
+}
+
+// undoAll removes a script's writes and its reply, which starts at mark. If some writes stay, it leaves an error with the
+// reason instead, and returns false.
+func (r *Script) undoAll(mark int, reason string) bool {
+	r.Ended()
+	r.W.Buf = r.W.Buf[:mark]
+	r.W.Error(reason)
+
+	undone := r.conclude(mark)
+	if undone {
+		r.W.Buf = r.W.Buf[:mark]
+	}
+
+	return undone
 }
 
 // conclude commits or undoes a script whose reply starts at mark. It reports false if some writes

@@ -73,6 +73,7 @@ func spop(c *Call) {
 	case count >= 0:
 		c.W.Set(n)
 	}
+	v.Dice = c.Attempts.dice()
 	at := len(c.W.Buf)
 	if count < 0 {
 		c.bulk(v.Random().Member)

@@ -59,3 +59,6 @@ func Open(s *vm.State) *Libraries {
 
 // Reset forgets the seed of math.random and the settings of cjson.
 func (l *Libraries) Reset() { *l = Libraries{json: defaultJSON} }
+
+// Seed chooses the numbers of math.random, until a script sets a seed of its own.
+func (l *Libraries) Seed(seed uint64) { l.random = generator{seed, true} }

@@ -67,8 +67,6 @@ func TestKeysOfEveryDatabaseComeFromThePreviousOwner(t *testing.T) {
 		b("COPY $k $k DB 3", ":0")
 		b("MULTI; SELECT 4; INCR $k; EXEC", ":41")
 		const script = "EVAL redis.call('incr',KEYS[1]);redis.pcall('select',5);return(redis.call('incr',KEYS[1])) 1 $k"
-		b(script, "TRYAGAIN")
-		pass(time.Second)
 		b(script, ":51")
 		b("GET $k", `"42"`)
 		b("SELECT 6; FLUSHDB; GET $k", "nil")
