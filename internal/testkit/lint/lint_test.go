@@ -27,9 +27,15 @@ func TestTree(t *testing.T) {
 		t.Fatalf("only %d packages in %d files were found: the loader is broken", len(pkgs), len(sources))
 	}
 	faults := slices.Concat(CheckLimits(Limits, pkgs), CheckImports(pkgs), CheckShape(pkgs), CheckEmbedders(Embedders, pkgs), CheckDocs(pkgs))
+	wordless := oldFailures(t)
 	for _, src := range sources {
 		faults = append(faults, CheckSource(src, limitOf(dirOf(src.Path)).NoGo)...)
+		faults = append(faults, CheckFailures(src, wordless[src.Path])...)
 	}
+	for _, owner := range Owners {
+		faults = append(faults, CheckOwner(owner, sources)...)
+	}
+	faults = append(faults, CheckSleeps(sources)...)
 	required, err := LoadModules(root, false)
 	if err != nil {
 		t.Fatal(err)
@@ -179,8 +185,6 @@ func TestSourceRulesCanFail(t *testing.T) {
 		{"clean", "a.go", "package p\n", false, ""},
 		{"long file", "a.go", "package p\n" + strings.Repeat("\n", MaxFileLines), false, "the file has 601 lines, limit 600"},
 		{"long generated file", "a_gen.go", "package p\n" + strings.Repeat("\n", MaxFileLines), false, ""},
-		{"sleeping test", "a_test.go", "package p\n\nfunc f() { time.Sleep(1) }\n", false, "sleeps in a test"},
-		{"sleep outside tests", "a.go", "package p\n\nfunc f() { time.Sleep(1) }\n", false, ""},
 		{"init", "a.go", "package p\n\nfunc init() {}\n", false, "has an init function"},
 		{"method named init", "a.go", "package p\n\nfunc (t T) init() {}\n", false, ""},
 		{"global mutex", "a.go", "package p\n\nvar mu sync.Mutex\n", false, "mu is a package-level sync.Mutex"},

@@ -69,9 +69,6 @@ type checker struct {
 func (c *checker) visit(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.SelectorExpr:
-		if x, ok := n.X.(*ast.Ident); ok && c.test && x.Name == "time" && n.Sel.Name == "Sleep" {
-			c.add(n.Pos(), "sleep", "sleeps in a test", "a sleeping test is slow and fails on a busy machine: use testing/synctest, an injected clock or a wait for the event")
-		}
 		// Names of Redis commands are the wire's words.
 		if x, ok := n.X.(*ast.Ident); ok && x.Name == "command" {
 			return false
