@@ -79,7 +79,7 @@ measure() {
 
 # compare STUDIES APPLICATIONS FLAGS-OF-A-TRIAL runs studies of interop/rivals, which saves each run by itself.
 compare() {
-    go run -C interop ./rivals comparison -ringcache "$ringcache" -valkey "$VALKEY" -dir "$results" \
+    go run -C interop ./rivals comparison -ringcache "$ringcache" -valkey "$VALKEY" -files "$PWD/deploy/production" -dir "$results" \
         -studies "$1" -runs "$2" $(brief -runs 1) -trial "$(brief "$3")"
 }
 

@@ -12,11 +12,12 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
-	// nodeTimeout is the proxy's default too. The proxy's clients wait longer, so that they get its error,
-	// which names the node.
+	// nodeTimeout is the proxy's default too. The proxy's clients wait longer than its production file says, so that
+	// they get its error, which names the node.
 	nodeTimeout  = time.Second
 	proxyTimeout = 3 * time.Second
 
@@ -56,7 +57,7 @@ type doors struct {
 func openDoors(proxy string, nodes []string) *doors {
 	plain := redis.NewClient(&redis.Options{
 		Addr:          proxy,
-		Password:      password,
+		Password:      machines.Password,
 		MaxRetries:    -1,
 		DialerRetries: 1,
 		ReadTimeout:   proxyTimeout,
@@ -78,7 +79,7 @@ func openDoors(proxy string, nodes []string) *doors {
 func newClusterClient(nodes []string) *redis.ClusterClient {
 	client := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs:                  nodes,
-		Password:               password,
+		Password:               machines.Password,
 		MaxRetries:             -1,
 		DialerRetries:          1,
 		DialTimeout:            nodeTimeout,

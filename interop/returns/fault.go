@@ -7,20 +7,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
-
-// kind is what a fault does to a machine.
-type kind string
-
-const (
-	freeze  kind = "freeze"  // SIGSTOP
-	drop    kind = "drop"    // all its packets vanish
-	unplug  kind = "unplug"  // its link is down
-	crash   kind = "crash"   // SIGKILL, and a start
-	restart kind = "restart" // SIGTERM, and a start
-)
-
-var kinds = []kind{freeze, drop, unplug, crash, restart}
 
 // lengths are those of drawn faults: too short for a takeover, about as long as it takes, and on both sides of the short TTLs.
 var lengths = []time.Duration{3 * time.Second, 6 * time.Second, 9 * time.Second, 14 * time.Second, 20 * time.Second, 35 * time.Second}
@@ -30,7 +19,7 @@ const respawn = 100 * time.Millisecond
 
 // fault is one absence of one machine.
 type fault struct {
-	kind    kind
+	kind    machines.Fault
 	machine int // from 0; people count from 1, as the addresses do
 	length  time.Duration
 
@@ -58,17 +47,17 @@ func drawFaults(seed uint64, count int) []*fault {
 	machine := random.IntN(nodeCount)
 
 	var faults []*fault
-	var deck []kind
+	var deck []machines.Fault
 	for range count {
 		// Dealing from a deck gives even a short run all kinds.
 		if len(deck) == 0 {
-			deck = slices.Clone(kinds)
+			deck = slices.Clone(machines.Faults)
 			random.Shuffle(len(deck), func(a, b int) { deck[a], deck[b] = deck[b], deck[a] })
 		}
 		f := &fault{kind: deck[0], length: lengths[random.IntN(len(lengths))]}
 		deck = deck[1:]
 
-		if f.kind == crash && random.IntN(3) == 0 {
+		if f.kind == machines.Crash && random.IntN(3) == 0 {
 			f.length = respawn
 		}
 
@@ -88,10 +77,10 @@ func drawFaults(seed uint64, count int) []*fault {
 func parseFaults(list string) ([]*fault, error) {
 	var faults []*fault
 	for item := range strings.SplitSeq(list, ",") {
-		wrong := fmt.Errorf("%q is not KIND:MACHINE:LENGTH, with one of %v, a machine from 1 to %d, and a length such as 20s", item, kinds, nodeCount)
+		wrong := fmt.Errorf("%q is not KIND:MACHINE:LENGTH, with one of %v, a machine from 1 to %d, and a length such as 20s", item, machines.Faults, nodeCount)
 
 		parts := strings.Split(item, ":")
-		if len(parts) != 3 || !slices.Contains(kinds, kind(parts[0])) {
+		if len(parts) != 3 || !slices.Contains(machines.Faults, machines.Fault(parts[0])) {
 			return nil, wrong
 		}
 
@@ -105,7 +94,7 @@ func parseFaults(list string) ([]*fault, error) {
 			return nil, wrong
 		}
 
-		faults = append(faults, &fault{kind: kind(parts[0]), machine: machine - 1, length: length})
+		faults = append(faults, &fault{kind: machines.Fault(parts[0]), machine: machine - 1, length: length})
 	}
 
 	return faults, nil

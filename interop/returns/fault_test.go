@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 func TestASeedDrawsAllKindsOftenOnOneMachine(t *testing.T) {
@@ -13,7 +15,7 @@ func TestASeedDrawsAllKindsOftenOnOneMachine(t *testing.T) {
 		t.Error("the faults do not follow from the seed alone")
 	}
 
-	perKind := map[kind]int{}
+	perKind := map[machines.Fault]int{}
 	again := 0
 	shorter := 0
 	longer := 0
@@ -35,7 +37,7 @@ func TestASeedDrawsAllKindsOftenOnOneMachine(t *testing.T) {
 		}
 	}
 
-	if len(perKind) != len(kinds) || again < 50 || again > 85 || shorter < 25 || longer < 25 {
+	if len(perKind) != len(machines.Faults) || again < 50 || again > 85 || shorter < 25 || longer < 25 {
 		t.Errorf("kinds %v; %d on the same machine; %d shorter and %d longer than the short TTLs", perKind, again, shorter, longer)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 func must(t *testing.T, err error) {
@@ -19,7 +21,7 @@ func must(t *testing.T, err error) {
 // testFault takes machine 0 away from second 100 to 120. It is replaced at 106, and the cluster is whole at 130.
 func testFault() *fault {
 	return &fault{
-		kind:     unplug,
+		kind:     machines.Unplug,
 		number:   1,
 		began:    100 * time.Second,
 		struck:   100*time.Second + 10*time.Millisecond,

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/ringcache/ringcache/internal/lib/bytesize"
 )
 
 // maxBusy and maxSessions keep a typing error from taking the machine down.
@@ -20,7 +22,7 @@ type options struct {
 	binary   string
 	files    string
 	dir      string
-	memory   string
+	memory   int64
 	seeds    []uint64
 	count    int
 	script   string
@@ -36,7 +38,7 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 	flags.StringVar(&o.binary, "ringcache", "bin/ringcache", "the executable of the nodes and the proxy")
 	flags.StringVar(&o.files, "files", "deploy/production", "the folder with ringcache.yaml and proxy.yaml; an older executable needs its own")
 	flags.StringVar(&o.dir, "dir", "bin/returns", "where histories and logs go, in a folder for each seed, which is replaced")
-	flags.StringVar(&o.memory, "memory", "64mb", "max-memory of each node")
+	memory := flags.String("memory", "64mb", "max-memory of each node")
 	flags.IntVar(&o.count, "faults", 10, "how many faults each seed draws")
 	flags.StringVar(&o.script, "script", "", "these faults instead of drawn ones, such as freeze:2:20s,unplug:2:9s,crash:1:100ms")
 	flags.IntVar(&o.busy, "busy", 0, "how many processes keep the machine busy")
@@ -45,6 +47,11 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 
 	if err := flags.Parse(args); err != nil {
 		return nil, err
+	}
+
+	var err error
+	if o.memory, err = bytesize.Parse(*memory); err != nil {
+		return nil, fmt.Errorf("-memory: %w", err)
 	}
 
 	for word := range strings.FieldsSeq(strings.ReplaceAll(*seeds, ",", " ")) {

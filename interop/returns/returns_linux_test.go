@@ -41,7 +41,7 @@ func TestAMachineComesBackWithoutHarm(t *testing.T) {
 	var sites sync.WaitGroup
 	for name, script := range map[string]string{
 		"twice":  "freeze:2:14s,unplug:2:9s",
-		"others": "crash:1:100ms,restart:2:3s,drop:3:14s,unplug:1:9s",
+		"others": "crash:1:100ms,restart:2:3s,drop:3:14s,power-loss:1:9s",
 	} {
 		sites.Go(func() {
 			t.Run(name, func(t *testing.T) { runScript(t, binary, name, script) })

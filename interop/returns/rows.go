@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
@@ -29,7 +30,7 @@ type rows struct {
 }
 
 func newRows() *rows {
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodeAddrs(), Password: password, DialTimeout: nodeTimeout, ReadTimeout: nodeTimeout})
+	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodeAddrs(), Password: machines.Password, DialTimeout: nodeTimeout, ReadTimeout: nodeTimeout})
 	return &rows{client: client, value: make([]byte, rowSize)}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
@@ -54,7 +55,7 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 	}
 	defer r.site.close()
 
-	if err := r.site.start(ctx); err != nil {
+	if err := r.site.open(ctx, o); err != nil {
 		return err
 	}
 
@@ -68,7 +69,7 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 	stop := r.startApplication(ctx)
 	defer stop()
 
-	if err := r.prepare(ctx); err != nil {
+	if err := r.prepare(ctx, o.busy); err != nil {
 		return err
 	}
 
@@ -85,7 +86,7 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 // startApplication sets all users going, until stop is called.
 func (r *run) startApplication(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	r.doors = openDoors(proxyAddr, nodeAddrs())
+	r.doors = openDoors(machines.ProxyAddr, nodeAddrs())
 
 	var running sync.WaitGroup
 	running.Go(func() { r.rows.live(ctx) })
@@ -102,7 +103,7 @@ func (r *run) startApplication(ctx context.Context) (stop func()) {
 }
 
 // prepare fills the nodes for the first time, which is quicker before the machine is made busy.
-func (r *run) prepare(ctx context.Context) error {
+func (r *run) prepare(ctx context.Context, busy int) error {
 	if err := r.rows.fill(ctx, r.watch); err != nil {
 		return err
 	}
@@ -113,7 +114,7 @@ func (r *run) prepare(ctx context.Context) error {
 		return err
 	}
 
-	return r.site.keepBusy(ctx)
+	return r.site.keepBusy(ctx, busy)
 }
 
 // round takes a full cluster with complete replicas through one fault, and judges all calls since the round before.
@@ -145,7 +146,7 @@ func (r *run) round(ctx context.Context, f *fault) error {
 
 	verdict := r.judgeRound(ctx, f, evidence)
 	if failure != nil {
-		r.site.dumpGoroutines(ctx)
+		r.site.DumpGoroutines(ctx)
 	}
 
 	return errors.Join(failure, verdict)

@@ -5,11 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
@@ -19,9 +15,6 @@ import (
 
 const (
 	nodeCount = 3
-	proxyAddr = "127.0.0.1:6379" // as in the proxy's production file
-	password  = "the password of this drill"
-	secret    = "the cluster secret of this drill"
 
 	// settleLimit allows for steady-after, which keeps a node without slots for a minute.
 	settleLimit = 5 * time.Minute
@@ -42,51 +35,36 @@ func nodeAddrs() (addrs []string) {
 // site is the README's installation: a node on each of three machines, and a proxy beside the application,
 // which is this process. It belongs to one goroutine.
 type site struct {
-	o       *options
-	folder  string // of the logs
-	dataDir string
-	network *machines.Network
-
-	processes proc.Group
-	nodes     [nodeCount]*proc.Process
-	proxy     *proc.Process
-	logs      map[string]*os.File
-	thaw      func() // ends the latest freeze
+	*machines.Cluster
+	spinners proc.Group
 }
 
-// newSite connects the machines. close must follow.
+// newSite starts the nodes, whose logs go into a folder. close must follow.
 func newSite(ctx context.Context, o *options, folder string) (*site, error) {
-	network, err := machines.NewNetwork(ctx, nodeCount)
+	cluster, err := machines.StartRing(ctx, machines.Layout{
+		Binary:    o.binary,
+		Machines:  nodeCount,
+		Replicas:  1,
+		Memory:    o.memory,
+		Networked: true,
+		Files:     o.files,
+		Logs:      folder,
+		Patience:  settleLimit,
+	})
 	if err != nil {
 		return nil, err
 	}
 
-	dataDir, err := os.MkdirTemp("", "ringcache-returns")
-	if err != nil {
-		network.Close()
-		return nil, err
-	}
-
-	return &site{o: o, folder: folder, dataDir: dataDir, network: network, logs: map[string]*os.File{}}, nil
+	return &site{Cluster: cluster}, nil
 }
 
 func (s *site) close() {
-	s.processes.Close()
-	s.network.Close()
-
-	for _, log := range s.logs {
-		_ = log.Close()
-	}
-	_ = os.RemoveAll(s.dataDir)
+	s.spinners.Close()
+	s.Close()
 }
 
-// start brings everything up, and gives locks a class beside the profile's class of sessions.
-func (s *site) start(ctx context.Context) error {
-	for machine := range nodeCount {
-		if err := s.startNode(ctx, machine); err != nil {
-			return err
-		}
-	}
+// open gives locks a class beside the profile's class of sessions, and starts the proxy.
+func (s *site) open(ctx context.Context, o *options) error {
 	if err := s.awaitReplicated(ctx); err != nil {
 		return err
 	}
@@ -95,55 +73,14 @@ func (s *site) start(ctx context.Context) error {
 		return err
 	}
 
-	var err error
-	s.proxy, err = s.launch(ctx, "proxy.log", proc.Spec{
-		Binary: s.o.binary,
-		Args:   []string{"proxy", "--config", filepath.Join(s.o.files, "proxy.yaml")},
-		Env:    []string{"RINGCACHE_PASSWORD=" + password, "RINGCACHE_UPSTREAM_PASSWORD=" + password},
-		Addr:   proxyAddr,
-	})
-
-	return err
+	return s.StartProxy(ctx, machines.Proxy{Binary: o.binary, Files: o.files})
 }
 
-// startNode overrides only what the machines of a drill cannot take from the file, since they share a disk and memory.
-func (s *site) startNode(ctx context.Context, machine int) (err error) {
-	name := fmt.Sprint("node-", machine+1)
-	spec := proc.Spec{
-		Binary: s.o.binary,
-		Args: []string{
-			"serve", "--config", filepath.Join(s.o.files, "ringcache.yaml"),
-			"--addr", nodeAddr(machine),
-			"--data-dir", filepath.Join(s.dataDir, name),
-			"--max-memory", s.o.memory,
-		},
-		Env:  []string{"RINGCACHE_PASSWORD=" + password, "RINGCACHE_CLUSTER_SECRET=" + secret},
-		Addr: nodeAddr(machine),
-	}
-
-	s.nodes[machine], err = s.launch(ctx, name+".log", s.network.On(machine, spec))
-	return err
-}
-
-// launch starts a process, whose output follows that of its predecessors in a log.
-func (s *site) launch(ctx context.Context, log string, spec proc.Spec) (*proc.Process, error) {
-	if s.logs[log] == nil {
-		file, err := os.Create(filepath.Join(s.folder, log))
-		if err != nil {
-			return nil, err
-		}
-		s.logs[log] = file
-	}
-	spec.Output = s.logs[log]
-
-	return s.processes.Start(ctx, spec)
-}
-
-// keepBusy starts processes that compete with the nodes for the processors until close.
-func (s *site) keepBusy(ctx context.Context) error {
-	for range s.o.busy {
+// keepBusy starts so many processes that compete with the nodes for the processors until close.
+func (s *site) keepBusy(ctx context.Context, count int) error {
+	for range count {
 		spin := proc.Spec{Binary: "sh", Args: []string{"-c", "while :; do :; done"}, NoWait: true}
-		if _, err := s.processes.Start(ctx, spin); err != nil {
+		if _, err := s.spinners.Start(ctx, spin); err != nil {
 			return err
 		}
 	}
@@ -156,39 +93,13 @@ func (s *site) cli(ctx context.Context, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleLimit+time.Minute)
 	defer cancel()
 
-	connecting := []string{"--addr", strings.Join(nodeAddrs(), ","), "--password", password}
-	out, err := proc.Output(ctx, s.o.binary, slices.Concat(args, connecting)...)
-	if err != nil {
-		return out, fmt.Errorf("ringcache %s: %w: %s", strings.Join(args, " "), err, out)
-	}
-
-	return out, nil
+	return s.CLI(ctx, args...)
 }
 
 func (s *site) awaitReplicated(ctx context.Context) error {
 	_, err := s.cli(ctx, "cluster", "wait", "--replicated", "--nodes", fmt.Sprint(nodeCount), "--timeout", settleLimit.String())
 
-	for _, p := range append(s.nodes[:], s.proxy) {
-		if p != nil && p.Ended() != nil {
-			err = errors.Join(err, fmt.Errorf("the process at %s has ended by itself (%v)", p.Addr, p.Ended()))
-		}
-	}
-
-	return err
-}
-
-// dumpGoroutines ends the nodes with SIGQUIT, so that their logs show what they were waiting for.
-func (s *site) dumpGoroutines(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-
-	// All get the signal first, or the later ones would show how they take over from the earlier.
-	for _, p := range s.nodes {
-		p.Signal(syscall.SIGQUIT)
-	}
-	for _, p := range s.nodes {
-		_ = p.Wait(ctx) // its exit code is that of a crash
-	}
+	return errors.Join(err, s.Ended())
 }
 
 // checkQuotas makes sure that sessions and locks are promised to stay, also while a machine is away.

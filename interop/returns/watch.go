@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
@@ -31,7 +32,7 @@ func newWatch(c clock) *watch {
 	for machine := range w.nodes {
 		w.nodes[machine] = redis.NewClient(&redis.Options{
 			Addr:                  nodeAddr(machine),
-			Password:              password,
+			Password:              machines.Password,
 			DialTimeout:           nodeTimeout,
 			ReadTimeout:           proxyTimeout,
 			ContextTimeoutEnabled: true,

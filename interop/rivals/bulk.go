@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"net"
 	"strconv"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
@@ -105,6 +107,10 @@ func pipe(ctx context.Context, addr string, depth int, next func() []byte, done 
 	context.AfterFunc(ctx, func() { conn.Close() })
 	answers := bufio.NewReader(conn)
 
+	if err := signIn(conn, answers); err != nil {
+		return err
+	}
+
 	for pipeline := next(); pipeline != nil; pipeline = next() {
 		_ = conn.SetDeadline(time.Now().Add(batchTimeout))
 		if _, err := conn.Write(pipeline); err != nil {
@@ -130,4 +136,18 @@ func pipe(ctx context.Context, addr string, depth int, next func() []byte, done 
 	}
 
 	return nil
+}
+
+func signIn(conn net.Conn, answers *bufio.Reader) error {
+	_ = conn.SetDeadline(time.Now().Add(batchTimeout))
+	if _, err := conn.Write(resp.AppendCommandStrings(nil, "AUTH", "default", machines.Password)); err != nil {
+		return err
+	}
+
+	answer, err := answers.ReadString('\n')
+	if err == nil && answer != "+OK\r\n" {
+		return errors.New(answer)
+	}
+
+	return err
 }

@@ -45,11 +45,7 @@ func (s *setting) profileFlags() []string {
 		mostCopies    = 50
 	)
 
-	flags := []string{"--profile", "production"}
-	if s.Replicas == 0 {
-		flags = append(flags, "--replicas", "0")
-	}
-
+	var flags []string
 	onSurvivor := share(s.Logins*s.sessionBytes()/(s.Machines-1), s.Memory<<20)
 	quota := min(largestQuota, math.Ceil(1.25*onSurvivor))
 	if s.LoginPrefix == "" || quota*float64(max(1, s.Replicas)) > defaultQuota {
@@ -151,7 +147,7 @@ var classColumns = []column{
 
 func (results comparison) classes(w io.Writer) {
 	if r := results.of(production); r != nil {
-		fmt.Fprintf(w, "\nThe flags of %s are `%q`.\n", labels[production], r.Setting.profileFlags())
+		fmt.Fprintf(w, "\nBeside its file, %s has the flags `%q`.\n", labels[production], r.Setting.profileFlags())
 		comparison{r}.table(w, 1, classColumns)
 	}
 }

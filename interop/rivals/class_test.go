@@ -32,9 +32,9 @@ func TestCrawlersPushOnlyIdleLoginsOutOfTheQuota(t *testing.T) {
 
 func TestQuotaIsStatedOnlyIfTheDefaultIsTooSmall(t *testing.T) {
 	for percent, want := range map[int]string{
-		7:  "--profile production",
-		10: "--profile production --key-classes sessions high sess:* quota=19%",
-		20: "--profile production --key-classes sessions high sess:* quota=38% --replica-memory 48%",
+		7:  "",
+		10: "--key-classes sessions high sess:* quota=19%",
+		20: "--key-classes sessions high sess:* quota=38% --replica-memory 48%",
 	} {
 		s := setting{Machines: 3, Memory: 128, Replicas: 1, Fits: 50, LoginPrefix: "sess:", LoginBytes: percent}.drawn()
 		if got := strings.Join(s.profileFlags(), " "); got != want {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
@@ -23,6 +24,7 @@ type comparer struct {
 	ringcache string
 	commit    string // of that executable
 	valkey    string
+	files     string
 	trial     string // flags that override those of every study
 	archive   archive
 	progress  *log.Logger
@@ -39,6 +41,7 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 	flags.SetOutput(stderr)
 	flags.StringVar(&c.ringcache, ringcache, "ringcache", "the executable of ring-cache")
 	flags.StringVar(&c.valkey, valkey, "valkey-server", "the executable of Valkey")
+	flags.StringVar(&c.files, "files", productionFiles, filesUsage)
 	flags.StringVar(&c.archive.dir, "dir", "bin/comparison", "directory for results")
 	list := flags.String("studies", policyStudy+","+tableStudy+","+pictureStudy, "a list of "+strings.Join(known, ", "))
 	runs := flags.Int("runs", 1, "applications for each cluster; the study "+policyStudy+" has one")
@@ -64,6 +67,10 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 
 	var err error
 	if c.commit, err = builtFrom(c.ringcache); err != nil {
+		return err
+	}
+
+	if err := machines.Isolate(ctx); err != nil {
 		return err
 	}
 
@@ -110,7 +117,7 @@ func (c comparer) study(ctx context.Context, s study, runs int, resume bool, std
 }
 
 func (c comparer) measure(ctx context.Context, s study, who contender, seed int) error {
-	args := append(s.args(who, seed), "-ringcache", c.ringcache, "-valkey", c.valkey)
+	args := append(s.args(who, seed), "-ringcache", c.ringcache, "-valkey", c.valkey, "-files", c.files)
 	if who.betterPolicy {
 		policy, err := c.betterPolicy()
 		if err != nil {

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 const (
@@ -82,47 +84,60 @@ func (r *run) rolling(ctx context.Context) error {
 }
 
 // standStill ends early with ctx, which the next step then reports.
-func (r *run) standStill(ctx context.Context, machine int, length time.Duration) {
+func (r *run) standStill(ctx context.Context, machine int, length time.Duration) error {
 	r.mark("machine %d stands still for %v", machine, length)
-	thaw := r.cluster.Freeze(machine)
-	defer thaw()
+	if _, err := r.cluster.Strike(ctx, machines.Freeze, machine); err != nil {
+		return err
+	}
 
 	_ = proc.Pause(ctx, length)
+
+	return r.cluster.Heal(ctx, machines.Freeze, machine)
 }
 
 func (r *run) freeze(ctx context.Context) error {
-	r.standStill(ctx, r.victim, r.Freeze)
+	if err := r.standStill(ctx, r.victim, r.Freeze); err != nil {
+		return err
+	}
 	return r.cluster.Settle(ctx)
 }
 
-func (r *run) crash() {
+func (r *run) crash(ctx context.Context) error {
 	r.mark("machine %d is killed", r.victim)
-	r.cluster.Kill(r.victim)
+	_, err := r.cluster.Strike(ctx, machines.Crash, r.victim)
+
+	return err
 }
 
 func (r *run) kill(ctx context.Context) error {
-	r.crash()
-	return r.replace(ctx)
+	if err := r.crash(ctx); err != nil {
+		return err
+	}
+	return r.replace(ctx, machines.Crash)
 }
 
 // respawn is a crash under a supervisor, which starts the process again before anybody has taken over.
 func (r *run) respawn(ctx context.Context) error {
-	r.crash()
+	if err := r.crash(ctx); err != nil {
+		return err
+	}
 	if err := proc.Pause(ctx, respawnDelay); err != nil {
 		return err
 	}
-	return r.startAgain(ctx)
+	return r.startAgain(ctx, machines.Crash)
 }
 
 // silent is a machine that loses power. Unlike after a kill, nothing tells its peers and clients.
 func (r *run) silent(ctx context.Context) error {
 	r.mark("machine %d falls silent", r.victim)
-	r.cluster.Freeze(r.victim)
-	return r.replace(ctx)
+	if _, err := r.cluster.Strike(ctx, machines.PowerLoss, r.victim); err != nil {
+		return err
+	}
+	return r.replace(ctx, machines.PowerLoss)
 }
 
-// replace starts the victim again, empty, after its time away.
-func (r *run) replace(ctx context.Context) error {
+// replace starts the victim of a fault again, empty, after its time away.
+func (r *run) replace(ctx context.Context, fault machines.Fault) error {
 	if err := proc.Pause(ctx, r.Away); err != nil {
 		return err
 	}
@@ -132,13 +147,12 @@ func (r *run) replace(ctx context.Context) error {
 		}
 	}
 
-	r.cluster.Kill(r.victim) // if it was only silent
-	return r.startAgain(ctx)
+	return r.startAgain(ctx, fault)
 }
 
-func (r *run) startAgain(ctx context.Context) error {
+func (r *run) startAgain(ctx context.Context, fault machines.Fault) error {
 	r.mark("machine %d starts again", r.victim)
-	if err := r.cluster.Start(ctx, r.victim); err != nil {
+	if err := r.cluster.Heal(ctx, fault, r.victim); err != nil {
 		return err
 	}
 	return r.cluster.Settle(ctx)
@@ -147,22 +161,25 @@ func (r *run) startAgain(ctx context.Context) error {
 // killInBulk kills the victim while a bulk load runs at full speed. With a stall, a holder of its
 // replicas has stood still just before.
 func (r *run) killInBulk(ctx context.Context, stall time.Duration) error {
+	var stalled, crashed error
 	err := r.runBulkLoad(ctx, func() {
 		if stall > 0 {
-			r.standStill(ctx, r.cluster.Next(r.victim), stall)
+			stalled = r.standStill(ctx, r.cluster.Next(r.victim), stall)
 			_ = proc.Pause(ctx, stall)
 		}
-		r.crash()
+		crashed = r.crash(ctx)
 	})
-	if err != nil {
+	if err := errors.Join(err, stalled, crashed); err != nil {
 		return err
 	}
 
-	return r.replace(ctx)
+	return r.replace(ctx, machines.Crash)
 }
 
 func (r *run) killAfterFreeze(ctx context.Context) error {
-	r.standStill(ctx, r.victim, r.Freeze)
+	if err := r.standStill(ctx, r.victim, r.Freeze); err != nil {
+		return err
+	}
 	if r.cluster.AwaitOwner(ctx, r.victim, true, wokenLimit) == nil {
 		_ = proc.Pause(ctx, wokenLife)
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
@@ -52,12 +53,8 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 		return reportAll(o.dir, stdout)
 	}
 
-	if roundTrip := o.settings[0].RoundTrip; roundTrip > 0 {
-		stop, err := keepDistance(ctx, roundTrip)
-		if err != nil {
-			return err
-		}
-		defer stop()
+	if err := machines.Isolate(ctx); err != nil {
+		return err
 	}
 
 	var failures []error
@@ -104,7 +101,7 @@ func (o *options) run(ctx context.Context, s setting, product string, progress *
 	}
 
 	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Commit: published.Describe(), Began: time.Now()}
-	r := &run{setting: &s, result: result, binary: binary, records: o.records, progress: progress, offer: &o.offer, trained: map[string]int{}}
+	r := &run{setting: &s, result: result, binary: binary, files: o.files, records: o.records, progress: progress, offer: &o.offer, trained: map[string]int{}}
 	r.proxyBinary = binary
 	if product == valkey {
 		r.proxyBinary = *o.binaries[ringcache]

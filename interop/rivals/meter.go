@@ -65,13 +65,19 @@ func (m *meter) sample() {
 		servers[netip.MustParseAddrPort(addr)] = true
 	}
 
-	err := eachSocket(func(s socket) {
-		// Servers connect from the host on which they listen, and clients from 127.0.0.1.
-		if servers[s.local] && s.remote.Addr() == s.local.Addr() {
+	hosts := map[netip.Addr]bool{}
+	for server := range servers {
+		hosts[server.Addr()] = true
+	}
+
+	count := func(s socket) {
+		if servers[s.local] && hosts[s.remote.Addr()] {
 			m.spent.PeerBytes += s.bytes - m.counted[s.id]
 			m.counted[s.id] = s.bytes
 		}
-	})
+	}
+
+	err := m.cluster.OnRunning(func() error { return eachSocket(count) })
 	if err != nil {
 		m.err = fmt.Errorf("counting the bytes between nodes: %w", err)
 	}

@@ -20,11 +20,17 @@ import (
 // shortened are the defaults under -short.
 const shortened = "-peace 15s -watch 5s -away 12s -settle 30s -warm 200000"
 
+const (
+	productionFiles = "deploy/production"
+	filesUsage      = "the folder with ringcache.yaml and proxy.yaml"
+)
+
 type options struct {
 	settings []setting // each gets one cluster of each product
 	only     []string  // products
 	binaries map[string]*string
 	records  recordSets
+	files    string
 	dir      string
 	report   bool
 	offer    float64 // see run
@@ -41,6 +47,7 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	}}
 	o.binaries[production] = o.binaries[ringcache]
 	only := flags.String("only", "", "run only these, a list of "+strings.Join(products, ", "))
+	flags.StringVar(&o.files, "files", productionFiles, filesUsage)
 	flags.StringVar(&o.dir, "dir", "rivals", "directory for results and pictures")
 	flags.BoolVar(&o.report, "report", false, "run nothing, and print all results in -dir")
 	short := flags.Bool("short", false, "change the defaults to "+shortened)
@@ -150,7 +157,7 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Memory, "memory", 128, "MiB on each machine, for entries and replicas")
 	flags.IntVar(&s.Replicas, "replicas", 1, "replicas of each slot")
 	flags.IntVar(&s.Millicores, "millicores", 0, "CPU limit of each machine, once it is filled")
-	flags.DurationVar(&s.RoundTrip, "round-trip", 0, "between machines, and from clients to them; it needs a network namespace and /dev/net/tun")
+	flags.DurationVar(&s.RoundTrip, "round-trip", 0, "between machines, and from clients to them; it needs /dev/net/tun")
 	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
 	flags.StringVar(&s.ProxyFlags, "proxy-flags", "", "further flags of the proxy, such as '--fail-fast=on'")
 	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-samples 10'")

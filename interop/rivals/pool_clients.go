@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/client"
-	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
 // poolNames are in the order of their lanes.
@@ -63,30 +63,25 @@ func (r *run) agePools(ctx context.Context, client *redis.ClusterClient, _ *peri
 }
 
 // viaProxy is a client that knows no cluster and repeats nothing.
-type viaProxy struct {
-	proxy  *proc.Process
-	client *redis.Client
-}
+type viaProxy struct{ client *redis.Client }
 
 func (r *run) openProxy(ctx context.Context) (poolCache, error) {
-	addr, err := proc.FreeAddr("127.0.0.1")
-	if err != nil {
+	proxy := machines.Proxy{Binary: r.proxyBinary, Flags: strings.Fields(r.ProxyFlags)}
+	if r.result.Product == production || r.result.Product == valkey { // with one timeout, so that their calls fail alike
+		proxy.Files = r.files
+	}
+	if err := r.cluster.StartProxy(ctx, proxy); err != nil {
 		return nil, err
 	}
 
-	args := []string{"proxy", "--addr", addr, "--upstream", strings.Join(r.cluster.Addrs(), ",")}
-	if r.result.Product == production {
-		args = append(args, "--profile", "production")
-	}
-	args = append(args, strings.Fields(r.ProxyFlags)...)
-
-	proxy, err := new(proc.Group).Start(ctx, proc.Spec{Binary: r.proxyBinary, Args: args, Addr: addr})
-	if err != nil {
-		return nil, err
-	}
-
-	options := &redis.Options{Addr: addr, Protocol: 2, PoolSize: r.Workers, MaxRetries: -1, ReadTimeout: r.Timeout}
-	return viaProxy{proxy, redis.NewClient(options)}, nil
+	return viaProxy{redis.NewClient(&redis.Options{
+		Addr:        machines.ProxyAddr,
+		Password:    machines.Password,
+		Protocol:    2,
+		PoolSize:    r.Workers,
+		MaxRetries:  -1,
+		ReadTimeout: r.Timeout,
+	})}, nil
 }
 
 func (v viaProxy) fetch(ctx context.Context, key string, load func() []byte) ([]byte, error) {
@@ -104,10 +99,7 @@ func (v viaProxy) fetch(ctx context.Context, key string, load func() []byte) ([]
 
 func (v viaProxy) remove(ctx context.Context, key string) error { return v.client.Del(ctx, key).Err() }
 
-func (v viaProxy) close() {
-	_ = v.client.Close()
-	v.proxy.Kill()
-}
+func (v viaProxy) close() { _ = v.client.Close() }
 
 // viaSDK is a typed cache without MaxStale, which would hide failures behind old values.
 type viaSDK struct {
@@ -116,7 +108,7 @@ type viaSDK struct {
 }
 
 func (r *run) openSDK(ctx context.Context) (poolCache, error) {
-	c, err := client.Open(ctx, client.Options{Seeds: r.cluster.Addrs(), Logger: slog.New(slog.DiscardHandler)})
+	c, err := client.Open(ctx, client.Options{Seeds: r.cluster.Addrs(), Password: machines.Password, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,12 @@ package main
 import (
 	"context"
 	"encoding/xml"
+	"io"
+	"log"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +24,18 @@ import (
 // rival stands in for Valkey, which the tests do not install.
 const rival = "redis-server"
 
+// asProgram is the first argument by which a test has this executable act as the program, which needs a namespace to itself.
+const asProgram = "as-program"
+
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == asProgram {
+		logging.Disable()
+		if err := rivals(context.Background(), os.Args[2:], os.Stdout, os.Stderr); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
+
 	logging.Disable()
 	m.Run()
 }
@@ -30,6 +45,15 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func runProgram(t *testing.T, args []string, stdout io.Writer) {
+	t.Helper()
+
+	program := exec.CommandContext(t.Context(), os.Args[0], slices.Concat([]string{asProgram, "-files", "../../deploy/production"}, args)...)
+	program.Stdout = stdout
+	program.Stderr = t.Output()
+	must(t, program.Run())
 }
 
 func TestWholeRuns(t *testing.T) {
@@ -45,7 +69,7 @@ func TestWholeRuns(t *testing.T) {
 			args = append(args, "-only", product, "-ringcache", binary, "-ring-flags", "--join-steps 1", "-valkey", redistest.Program(t, rival), "-dir", dir)
 
 			var printed, again strings.Builder
-			must(t, rivals(t.Context(), args, &printed, t.Output()))
+			runProgram(t, args, &printed)
 			must(t, rivals(t.Context(), []string{"-report", "-dir", dir}, &again, t.Output()))
 			if printed.String() != again.String() || !strings.Contains(printed.String(), "CPU a request after all events") {
 				t.Errorf("the run printed\n%s\nand the report\n%s", &printed, &again)
@@ -62,7 +86,7 @@ func starve(t *testing.T, binary string) {
 	t.Parallel()
 	dir := t.TempDir()
 	args := strings.Fields("-seed 1 -workers 0 -events overload -overload 5s -millicores 50 -rows 2000 -row-size 100 -logins 200 -locks 50 -warm 0 -rate 20 -peace 0 -watch 1s -timeout 30s")
-	must(t, rivals(t.Context(), append(args, "-only", ringcache, "-ringcache", binary, "-dir", dir), t.Output(), t.Output()))
+	runProgram(t, append(args, "-only", ringcache, "-ringcache", binary, "-dir", dir), t.Output())
 
 	folders, _ := filepath.Glob(filepath.Join(dir, "*"))
 	results, err := loadResults(folders[0])

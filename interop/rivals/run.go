@@ -19,7 +19,7 @@ import (
 const (
 	ringcache  = "ringcache"
 	valkey     = "valkey"
-	production = "production" // ring-cache with that profile
+	production = "production" // ring-cache from the production files
 	earlier    = "earlier"    // another executable of ring-cache
 )
 
@@ -46,6 +46,7 @@ type run struct {
 	result      *result
 	binary      string
 	proxyBinary string
+	files       string
 	records     recordSets
 	progress    *log.Logger
 	offer       *float64 // commands a second in an overload; the first one of a comparison sets it
@@ -112,6 +113,9 @@ func (r *run) execute(ctx context.Context) (err error) {
 
 func (r *run) startCluster(ctx context.Context) (*machines.Cluster, error) {
 	layout := machines.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20}
+	layout.Networked = true
+	layout.RoundTrip = r.RoundTrip
+
 	if r.result.Product == valkey {
 		layout.Flags = append([]string{"--maxmemory-policy", r.ValkeyPolicy}, strings.Fields(r.ValkeyFlags)...)
 		layout.Memory = int64(float64(layout.Memory) * r.ValkeyFactor)
@@ -119,6 +123,7 @@ func (r *run) startCluster(ctx context.Context) (*machines.Cluster, error) {
 	}
 
 	if r.result.Product == production {
+		layout.Files = r.files
 		layout.Flags = r.profileFlags()
 	} else if r.Replicas > 0 {
 		layout.Flags = []string{"--after-crash", "keep"}

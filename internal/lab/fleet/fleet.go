@@ -30,6 +30,8 @@ type Options struct {
 	Args   []string // further flags of serve
 	// AskTimeout bounds one question to a node. Default 1 minute.
 	AskTimeout time.Duration
+	// AskPassword is that of the nodes, if they have one.
+	AskPassword string
 }
 
 // Fleet is the processes of one cluster. Those that its Group has started count as its nodes, until
@@ -43,7 +45,7 @@ type Fleet struct {
 // New returns a fleet without nodes. Close must follow.
 func New(o Options) (*Fleet, error) {
 	o.Name = cmp.Or(o.Name, fmt.Sprint("fleet-", rand.Uint64()))
-	ask, err := NewInspector(cmp.Or(o.AskTimeout, time.Minute))
+	ask, err := newInspector(cmp.Or(o.AskTimeout, time.Minute), o.AskPassword)
 	if err != nil {
 		return nil, err
 	}

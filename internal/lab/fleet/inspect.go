@@ -18,8 +18,11 @@ import (
 type Inspector struct{ router *respclient.Router }
 
 // NewInspector returns an Inspector that waits up to timeout for each answer.
-func NewInspector(timeout time.Duration) (*Inspector, error) {
-	router, err := respclient.NewRouter(respclient.RouterOptions{Manual: true, Timeout: timeout, NoRetry: true})
+func NewInspector(timeout time.Duration) (*Inspector, error) { return newInspector(timeout, "") }
+
+func newInspector(timeout time.Duration, password string) (*Inspector, error) {
+	conn := respclient.Options{Password: password}
+	router, err := respclient.NewRouter(respclient.RouterOptions{Conn: conn, Manual: true, Timeout: timeout, NoRetry: true})
 	return &Inspector{router}, err
 }
 

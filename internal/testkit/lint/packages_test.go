@@ -265,6 +265,8 @@ var Limits = []Limit{
 	{Path: "cmd/cli/internal/config", Modules: []string{goYAML},
 		Why: "configuration turns text into Options and decides nothing else"},
 
+	{Path: "internal/testkit/machines", Modules: []string{xSys},
+		Why: "network namespaces and their devices need system calls"},
 	{Path: "internal/testkit/memnet", Modules: []string{memberlist},
 		Never: []string{"internal/cluster/membership", "internal/transport/respclient"},
 		Why:   "the tests of those packages run on it, gossip included"},

@@ -45,9 +45,9 @@ func (n *node) usage() procstat.Usage {
 	return usage
 }
 
-// Freeze stops the processes of a machine with SIGSTOP until thaw is called, once. It is safe for
+// freeze stops the processes of a machine with SIGSTOP until thaw is called, once. It is safe for
 // concurrent use, and a process continues when all that froze it have thawed it.
-func (m *Cluster) Freeze(machine int) (thaw func()) {
+func (m *Cluster) freeze(machine int) (thaw func()) {
 	nodes := m.running(machine)
 	for _, n := range nodes {
 		n.brake.hold(n.proc)
@@ -109,7 +109,7 @@ func (m *Cluster) Throttle(ctx context.Context, cores float64) (stop func()) {
 			credit[machine] = min(credit[machine]+earned, cores*throttlePeriod.Seconds())
 			switch thaw, frozen := thaws[machine]; {
 			case credit[machine] < 0 && !frozen:
-				thaws[machine] = m.Freeze(machine)
+				thaws[machine] = m.freeze(machine)
 			case credit[machine] >= 0 && frozen:
 				thaw()
 				delete(thaws, machine)

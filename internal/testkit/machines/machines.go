@@ -15,13 +15,29 @@ import (
 // zones is how many the machines stand in. Machine m is in zone m % zones.
 const zones = 3
 
+// The secrets of machines on a Network.
+const (
+	Password      = "the-password-of-this-drill"
+	clusterSecret = "the-cluster-secret-of-this-drill"
+)
+
 // Layout describes machines of equal size, and the product that runs on them.
 type Layout struct {
 	Binary   string   // ringcache, or valkey-server
 	Flags    []string // further flags of each server
+	Env      []string // further variables of each server, as NAME=value
 	Machines int
 	Replicas int
 	Memory   int64 // bytes on each machine, for entries and their copies
+	Single   bool  // the one machine has a server that is no member of a cluster
+
+	// Networked puts the machines on a Network, for which see Isolate. Their servers then want Password.
+	Networked bool
+	RoundTrip time.Duration // of that Network
+	// Files is the folder with the production files of ring-cache. Without it, its nodes start from flags.
+	Files string
+	// Logs is a folder for all that the processes print. Without it, only the end is kept.
+	Logs string
 
 	// Patience bounds each wait for ring-cache to settle. The next step is then taken all the same, and
 	// Impatient is told why. Without them a wait fails after MoveLimit.
@@ -36,12 +52,13 @@ type Cluster struct {
 	layout  Layout
 	set     *nodeSet
 	launch  func(context.Context, node) error
-	placed  [][]node // by machine, whether they run or not
-	members []int    // the machines that have not been drained
+	placed  [][]node       // by machine, whether they run or not
+	members []int          // the machines that have not been drained
+	thaws   map[int]func() // by machine: what ends the fault Freeze
 }
 
 // startMachines places perMachine nodes on each machine, and has form make a cluster of them.
-func startMachines(l Layout, perMachine int, form func(*Cluster) error) (*Cluster, error) {
+func startMachines(ctx context.Context, l Layout, perMachine int, form func(*Cluster) error) (*Cluster, error) {
 	// Each server runs in a directory of its own.
 	binary, err := exec.LookPath(l.Binary)
 	if err != nil {
@@ -50,15 +67,20 @@ func startMachines(l Layout, perMachine int, form func(*Cluster) error) (*Cluste
 	if l.Binary, err = filepath.Abs(binary); err != nil {
 		return nil, err
 	}
+	if l.Files != "" {
+		if l.Files, err = filepath.Abs(l.Files); err != nil {
+			return nil, err
+		}
+	}
 
-	set, err := newNodeSet()
+	set, err := newNodeSet(ctx, l)
 	if err != nil {
 		return nil, err
 	}
 
-	m := &Cluster{layout: l, set: set}
+	m := &Cluster{layout: l, set: set, thaws: map[int]func(){}}
 	for range l.Machines {
-		if _, err := m.addMachine(perMachine); err != nil {
+		if _, err := m.addMachine(ctx, perMachine); err != nil {
 			m.Close()
 			return nil, err
 		}
@@ -108,9 +130,28 @@ func (m *Cluster) AwaitOwner(ctx context.Context, machine int, wanted bool, limi
 	})
 }
 
-// Addrs returns the addresses of the running servers, and is safe for concurrent use. They share a
-// host, from which they also connect to each other.
+// Addrs returns the addresses of the running servers, and is safe for concurrent use.
 func (m *Cluster) Addrs() []string { return m.set.addrs() }
+
+// Addr returns the address of a machine's first server, whether it runs or not.
+func (m *Cluster) Addr(machine int) string { return m.placed[machine][0].addr }
+
+// OnRunning calls do on each machine of a Network that has a running server; see Network.Within. It is safe for concurrent use.
+func (m *Cluster) OnRunning(do func() error) error {
+	visited := map[int]bool{}
+	for _, n := range m.set.nodes() {
+		if visited[n.machine] {
+			continue
+		}
+		visited[n.machine] = true
+
+		if err := m.set.network.Within(n.machine, do); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
 
 // Owners returns the slot table.
 func (m *Cluster) Owners(ctx context.Context) (fleet.SlotTable, error) {

@@ -40,11 +40,17 @@ func (m *Cluster) Join(ctx context.Context) error {
 }
 
 // addMachine places one more machine, and returns its number.
-func (m *Cluster) addMachine(servers int) (machine int, err error) {
+func (m *Cluster) addMachine(ctx context.Context, servers int) (machine int, err error) {
 	machine = len(m.placed)
+	if network := m.set.network; network != nil {
+		if err := network.Connect(ctx); err != nil {
+			return 0, err
+		}
+	}
+
 	nodes := make([]node, servers)
 	for i := range nodes {
-		if nodes[i], err = m.set.place(machine); err != nil {
+		if nodes[i], err = m.set.place(machine, i); err != nil {
 			return 0, err
 		}
 	}

@@ -4,16 +4,22 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
+// seedsInFiles is how many machines the production files name.
+const seedsInFiles = 3
+
 // StartRing starts one node of ring-cache on each machine, all at once, and waits until they have settled.
 func StartRing(ctx context.Context, l Layout) (*Cluster, error) {
-	return startMachines(l, 1, func(m *Cluster) error {
+	return startMachines(ctx, l, 1, func(m *Cluster) error {
 		operator := ringOperator{m}
 		m.Operator = operator
 		m.set.verdict = "peer is dead"
@@ -38,21 +44,58 @@ type ringOperator struct{ m *Cluster }
 // launch starts a node, whose directory keeps its ID and its warm file.
 func (o ringOperator) launch(ctx context.Context, n node, seeds []string) error {
 	l := o.m.layout
-	flags := []string{
-		"--data-dir", n.dir,
-		"--max-memory", strconv.FormatInt(l.Memory, 10),
-		"--zone", fmt.Sprint("zone-", n.machine%zones),
-		"--source-addr", o.m.set.host,
-		"--log-level", "warn",
+	args := []string{"serve", "--addr", n.addr}
+
+	switch {
+	case l.Single:
+		args = append(args, "--single")
+	case l.Files != "":
+		args = append(args, o.besideFile(seeds)...)
+	default:
+		args = o.m.set.procs.Spec(n.addr, seeds, o.withoutFile(n)...).Args
+	}
+
+	// The machines share a disk and memory.
+	own := []string{"--data-dir", n.dir, "--max-memory", strconv.FormatInt(l.Memory, 10)}
+
+	return o.m.set.run(ctx, n, l.Binary, slices.Concat(args, own, l.Flags))
+}
+
+// besideFile overrides only that in which the layout differs from the production file.
+func (o ringOperator) besideFile(seeds []string) []string {
+	l := o.m.layout
+	flags := []string{"--config", filepath.Join(l.Files, "ringcache.yaml")}
+
+	if l.Replicas != 1 {
+		flags = append(flags, "--replicas", strconv.Itoa(l.Replicas))
+	}
+	if l.Machines < seedsInFiles && len(seeds) > 0 {
+		flags = append(flags, "--seeds", strings.Join(seeds, ","))
+	}
+
+	return flags
+}
+
+func (o ringOperator) withoutFile(n node) []string {
+	l := o.m.layout
+	flags := []string{"--zone", fmt.Sprint("zone-", n.machine%zones), "--log-level", "warn"}
+
+	if !l.Networked {
+		flags = append(flags, "--source-addr", o.m.set.host)
 	}
 	if l.Replicas > 0 {
 		flags = append(flags, "--replicas", strconv.Itoa(l.Replicas))
 	}
 
-	return o.m.set.run(ctx, n, l.Binary, o.m.set.procs.Spec(n.addr, seeds, append(flags, l.Flags...)...).Args)
+	return flags
 }
 
 func (o ringOperator) settled(ctx context.Context) error {
+	if o.m.layout.Single {
+		_, err := o.m.set.ask.Do(ctx, o.m.Addr(0), "EXISTS", "any")
+		return err
+	}
+
 	return o.m.set.ask.Settled(ctx, fleet.Nodes{Addrs: o.m.Addrs()})
 }
 
@@ -73,7 +116,7 @@ func (o ringOperator) Settle(ctx context.Context) error {
 }
 
 func (o ringOperator) BeginJoin(ctx context.Context) error {
-	machine, err := o.m.addMachine(1)
+	machine, err := o.m.addMachine(ctx, 1)
 	if err != nil {
 		return err
 	}
@@ -99,9 +142,23 @@ func (o ringOperator) RestartInPlace(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, MoveLimit)
 	defer cancel()
 
-	out, err := proc.Output(ctx, o.m.layout.Binary, "cluster", "restart", "--addr", o.m.Addrs()[0], "--settle", o.patience().String())
-	if err != nil {
-		return o.tolerate(ctx, fmt.Errorf("ringcache cluster restart: %w: %s", err, out))
+	if _, err := o.m.CLI(ctx, "cluster", "restart", "--settle", o.patience().String()); err != nil {
+		return o.tolerate(ctx, err)
 	}
 	return o.Settle(ctx)
+}
+
+// CLI runs an operator's command of ring-cache against the running nodes, and returns what it has printed.
+func (m *Cluster) CLI(ctx context.Context, args ...string) ([]byte, error) {
+	connecting := []string{"--addr", strings.Join(m.Addrs(), ",")}
+	if m.layout.Networked {
+		connecting = append(connecting, "--password", Password)
+	}
+
+	out, err := proc.Output(ctx, m.layout.Binary, slices.Concat(args, connecting)...)
+	if err != nil {
+		return out, fmt.Errorf("ringcache %s: %w: %s", strings.Join(args, " "), err, out)
+	}
+
+	return out, nil
 }

@@ -19,11 +19,14 @@ const (
 	askTimeout  = 10 * time.Second
 	askEvery    = 100 * time.Millisecond // questions cost the servers time
 	settleLimit = 3 * time.Minute
+	// firstPort is that of the production files. Further servers of a machine have the next ones.
+	firstPort = 7001
 )
 
 // node is the place of one server, which stays the same through restarts.
 type node struct {
 	machine int
+	name    string // of its log
 	addr    string
 	dir     string
 	flags   []string
@@ -36,7 +39,10 @@ type node struct {
 
 // nodeSet is the running servers of a cluster. It is safe for concurrent use.
 type nodeSet struct {
-	host    string
+	network *Network // nil on loopback
+	host    string   // of all servers on loopback
+	env     []string
+	logs    logFolder
 	root    string // the directory of all nodes
 	verdict string // what a server logs when it declares another one dead
 	procs   *fleet.Fleet
@@ -48,22 +54,38 @@ type nodeSet struct {
 	spent time.Duration // and their CPU
 }
 
-func newNodeSet() (*nodeSet, error) {
-	procs, err := fleet.New(fleet.Options{AskTimeout: askTimeout})
-	if err != nil {
+func newNodeSet(ctx context.Context, l Layout) (*nodeSet, error) {
+	s := &nodeSet{host: drawHost(), env: l.Env, logs: logFolder{path: l.Logs, files: map[string]*os.File{}}}
+
+	options := fleet.Options{AskTimeout: askTimeout}
+	if l.Networked {
+		options.AskPassword = Password
+		s.env = append([]string{"RINGCACHE_PASSWORD=" + Password}, s.env...)
+	}
+	if l.Networked && !l.Single {
+		s.env = append(s.env, "RINGCACHE_CLUSTER_SECRET="+clusterSecret)
+	}
+
+	var err error
+	if s.procs, err = fleet.New(options); err != nil {
 		return nil, err
 	}
-	root, err := os.MkdirTemp("", "ringcache-machines")
+	s.ask = s.procs.Ask
+
+	s.root, err = os.MkdirTemp("", "ringcache-machines")
+	if err == nil && l.Networked {
+		s.network, err = NewNetwork(ctx, l.RoundTrip)
+	}
 	if err != nil {
-		procs.Close()
+		s.close()
 		return nil, err
 	}
 
-	return &nodeSet{host: drawHost(), root: root, procs: procs, ask: procs.Ask}, nil
+	return s, nil
 }
 
 // drawHost gives each cluster a loopback address of its own. A port that a killed server gives up is then never
-// taken by another cluster, and traffic between servers can be told from that of clients, which come from 127.0.0.1.
+// taken by another cluster.
 func drawHost() string {
 	return fmt.Sprintf("127.%d.%d.%d", 251+rand.IntN(4), rand.IntN(256), 1+rand.IntN(254))
 }
@@ -84,10 +106,17 @@ func (s *nodeSet) addrs() (addrs []string) {
 	return addrs
 }
 
-// place finds an address and a directory for a new node.
-func (s *nodeSet) place(machine int) (n node, err error) {
+// place finds an address and a directory for one of a machine's servers, which are counted from 0.
+func (s *nodeSet) place(machine, server int) (n node, err error) {
 	n.machine = machine
-	if n.addr, err = proc.FreeAddr(s.host); err != nil {
+	n.name = fmt.Sprint("node-", machine+1)
+	if server > 0 {
+		n.name += fmt.Sprint("-", server+1)
+	}
+
+	if s.network != nil {
+		n.addr = fmt.Sprint(Host(machine), ":", firstPort+server)
+	} else if n.addr, err = proc.FreeAddr(s.host); err != nil {
 		return n, fmt.Errorf("a cluster of machines needs all of 127.0.0.0/8, as Linux has it: %w", err)
 	}
 	n.dir, err = os.MkdirTemp(s.root, "node")
@@ -97,7 +126,14 @@ func (s *nodeSet) place(machine int) (n node, err error) {
 
 // run starts the process of a node. The node's own flags come last, so they win.
 func (s *nodeSet) run(ctx context.Context, n node, binary string, args []string) (err error) {
-	spec := proc.Spec{Binary: binary, Args: slices.Concat(args, n.flags), Addr: n.addr, Dir: n.dir, Count: s.verdict}
+	spec := proc.Spec{Binary: binary, Args: slices.Concat(args, n.flags), Addr: n.addr, Dir: n.dir, Count: s.verdict, Env: s.env}
+	if s.network != nil {
+		spec = s.network.On(n.machine, spec)
+	}
+	if spec.Output, err = s.logs.open(n.name); err != nil {
+		return err
+	}
+
 	if n.proc, err = s.procs.Start(ctx, spec); err != nil {
 		return err
 	}
@@ -136,6 +172,10 @@ func (s *nodeSet) deaths() int {
 
 func (s *nodeSet) close() {
 	s.procs.Close()
+	s.logs.close()
+	if s.network != nil {
+		s.network.Close()
+	}
 	_ = os.RemoveAll(s.root)
 }
 

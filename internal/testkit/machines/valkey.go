@@ -20,11 +20,15 @@ const (
 // in sync. Each machine has one primary, whose replicas are on the next machines, and so in other
 // zones. The servers of a machine share its memory equally. Redis 7 works too.
 func StartValkey(ctx context.Context, l Layout) (*Cluster, error) {
-	return startMachines(l, 1+l.Replicas, func(m *Cluster) error {
+	return startMachines(ctx, l, 1+l.Replicas, func(m *Cluster) error {
 		operator := valkeyOperator{m}
 		m.Operator = operator
 		m.set.verdict = "as failing (quorum"
 		m.launch = func(ctx context.Context, n node) error { return m.set.run(ctx, n, m.layout.Binary, nil) }
+
+		if l.Single {
+			return m.startValkeyServer(ctx, &m.placed[0][0])
+		}
 
 		for machine, nodes := range m.placed {
 			for i := range nodes {
@@ -48,12 +52,11 @@ func StartValkey(ctx context.Context, l Layout) (*Cluster, error) {
 func (m *Cluster) startValkeyServer(ctx context.Context, n *node) error {
 	l := m.layout
 	host, port, _ := net.SplitHostPort(n.addr)
-	n.flags = append([]string{
+	n.flags = []string{
 		"--bind", host,
 		"--port", port,
 		"--dir", n.dir,
 		"--save", "",
-		"--cluster-enabled", "yes",
 		"--cluster-node-timeout", "5000",
 		"--cluster-require-full-coverage", "no",
 		"--cluster-announce-ip", host,
@@ -65,7 +68,15 @@ func (m *Cluster) startValkeyServer(ctx context.Context, n *node) error {
 		"--repl-diskless-sync-delay", "0",
 		"--repl-diskless-load", "swapdb",
 		"--cluster-replica-validity-factor", "0", // a cache prefers any replica to none
-	}, l.Flags...)
+	}
+	if !l.Single {
+		n.flags = append(n.flags, "--cluster-enabled", "yes")
+	}
+	if l.Networked {
+		n.flags = append(n.flags, "--requirepass", Password, "--masterauth", Password)
+	}
+	n.flags = append(n.flags, l.Flags...)
+
 	if err := m.launch(ctx, *n); err != nil {
 		return err
 	}

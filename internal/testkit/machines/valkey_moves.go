@@ -119,7 +119,7 @@ func (o valkeyOperator) follow(ctx context.Context, replica, primary string) err
 }
 
 func (o valkeyOperator) BeginJoin(ctx context.Context) error {
-	added, err := o.m.addMachine(1 + o.m.layout.Replicas)
+	added, err := o.m.addMachine(ctx, 1+o.m.layout.Replicas)
 	if err != nil {
 		return err
 	}
