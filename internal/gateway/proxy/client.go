@@ -40,7 +40,6 @@ type client struct {
 	unblock  context.CancelCauseFunc // ends the blocking command
 
 	largeInFlight int // reads that are known to be large
-	ahead         readsAhead
 
 	// Owned by that goroutine while it runs, otherwise guarded by the loop.
 	watch    *watch
@@ -63,33 +62,6 @@ func (p *Proxy) clientOf(s server.Client) *client {
 		s.SetAttachment(c)
 	}
 	return c
-}
-
-// IsSettling implements server.Relay.
-func (h handler) IsSettling(s *server.Session) bool {
-	c := h.clientOf(s)
-	c.loop.Lock()
-	defer c.loop.Unlock()
-
-	return !c.running
-}
-
-// Move implements server.Relay. An idle client has nothing in its loop, unless it tracks, and then it is pinned.
-func (h handler) Move(s *server.Session, loopIndex int) bool {
-	c := h.clientOf(s)
-	from := c.loop
-	from.Lock()
-	defer from.Unlock()
-
-	if c.running || c.inFlight > 0 {
-		return false
-	}
-
-	c.loop = h.loops[loopIndex]
-	c.drained.L = c.loop
-	c.pipe = nil
-
-	return true
 }
 
 // enqueue is called with the loop locked. The session's limit of commands in flight bounds the queue.

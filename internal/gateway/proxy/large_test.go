@@ -122,31 +122,39 @@ func TestKeyThatHasBecomeSmallLeavesTheConnectionOfLargeReads(t *testing.T) {
 	})
 }
 
-// pipelineOf reads some keys of one node, and returns how many round trips of 100 ms that took.
-func (s *site) pipelineOf(p *Proxy, c *conn, reads int) (trips int) {
-	s.Net.Distance("proxy", ownerOf(p, "{a}"), 50*time.Millisecond)
-	began := time.Now()
-	c.do(numbered("GET {a}%d;", reads))
+// Each read has its own deadline only if it is not sent before those ahead of it have left the link.
+func TestPipelineOfPagesFailsNobodyOnANarrowLink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow with the race detector")
+	}
 
-	return int(time.Since(began) / (100 * time.Millisecond))
-}
+	const pages = 150
+	const size = 200_000 // just below a large reply
 
-func TestPipelineOfSmallReadsTookTwoRoundTrips(t *testing.T) {
 	withSite(t, withLargeValues, func(t *testing.T, s *site) {
 		p := s.largeProxy(Options{})
-		c := s.dial(p.Addr())
-		c.do("GET {a}0")
-		<-time.After(time.Second)
+		s.dial(ownerOf(p, "{a}") + ":7001").do(numbered(fmt.Sprintf("SETRANGE {a}%%d %d x;", size-1), pages))
 
-		if used, fresh := s.pipelineOf(p, c, 200), s.pipelineOf(p, s.dial(p.Addr()), 200); used != 1 || fresh != 1 {
-			t.Errorf("%d round trips, and %d on a new connection", used, fresh)
-		}
-
-		s.storeLarge(p, "{a}large", 100_000)
-		c.do("GET {a}large")
+		worker := s.dial(p.Addr())
+		other := s.dial(p.Addr())
+		worker.want("SET {a}session v; GET {a}session", "OK; v")
 		<-time.After(time.Second)
-		if used, fresh := s.pipelineOf(p, c, 200), s.pipelineOf(p, s.dial(p.Addr()), 200); used == 1 || fresh == 1 {
-			t.Errorf("after a large reply: %d round trips, and %d on a new connection", used, fresh)
+		s.Net.Rate(10_000_000)
+
+		var visits sync.WaitGroup
+		defer visits.Wait()
+		visits.Go(func() {
+			for range 20 {
+				<-time.After(50 * time.Millisecond)
+				other.want("GET {a}session", "v")
+			}
+		})
+
+		worker.send(numbered("GET {a}%d;", pages))
+		for i := range pages {
+			if page := decode(worker.raw()); len(page.Str) != size {
+				t.Fatalf("page %d is %.80q, want %d bytes", i, page.Str, size)
+			}
 		}
 	})
 }
@@ -173,7 +181,7 @@ func TestPipelineOfLargeReadsLeavesOtherClientsTheirMemory(t *testing.T) {
 
 		own := fmt.Sprint("own", p.Addr())
 		c.send(numbered("GET k%d;", reads) + "SET " + own + " last")
-		eventually(t, "reads to be put off", func() bool { return p.metric("node_requests_total") >= reads })
+		eventually(t, "the pipeline to pause", func() bool { return p.metric("paused_clients") > 0 })
 		other.want("GET k7; EXISTS "+own, "7...x; 0")
 
 		for i := range reads {
@@ -183,9 +191,8 @@ func TestPipelineOfLargeReadsLeavesOtherClientsTheirMemory(t *testing.T) {
 		}
 		c.expect(1, "OK")
 
-		before := p.metric("node_requests_total")
 		gone.send(numbered("GET k%d;", reads))
-		eventually(t, "reads to be put off", func() bool { return p.metric("node_requests_total") >= before+reads })
+		eventually(t, "the pipeline to pause", func() bool { return p.metric("paused_clients") > 0 })
 		gone.Close()
 		eventually(t, "the memory", func() bool { return p.metric("buffer_bytes") == 0 && p.metric("in_flight") == 0 })
 

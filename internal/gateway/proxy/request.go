@@ -46,10 +46,7 @@ type request struct {
 	readKey uint64      // see noteHabits; 0: none
 	cells   []int       // see beginWrite
 
-	expected   int  // the size of its reply, if that is large
-	repeatable bool // see isRepeatable
-	ahead      bool // its reply may be dropped, and fetched again
-	repeated   bool // that has happened
+	expected int // the size of its reply, if that is large
 
 	// A short request stays here, and then a short reply, which saves two cache misses.
 	short [96]byte
@@ -65,7 +62,6 @@ func (c *client) newRequest(cmd *command.Command, as *account, proto int, began 
 	r.c, r.cmd, r.account, r.proto, r.began = c, cmd, as, proto, began
 	r.heard, r.queued, r.convert, r.exempt, r.hurried = 0, 0, false, notExempt, atomic.Bool{}
 	r.readKey = 0
-	r.repeated = false
 	r.tracker, r.tracked = c.tracker, c.tracker != nil && c.s.Tracks()
 	r.call = respclient.Call{Bytes: r.call.Bytes, To: r, Deadline: began + p.o.Timeout}
 	return r
@@ -106,8 +102,6 @@ func (c *client) accept(cmd Command, k kind, proto int) {
 	// The reply takes its place in the session's order now, whichever node answers first.
 	c.s.Defer(&r.reply, cmd.size())
 	r.expected = c.p.large.expected(&cmd)
-	r.repeatable = r.expected == 0 && c.isRepeatable(r, &cmd, k)
-	r.ahead = c.s.ReadsAhead(r.repeatable)
 	u, direct := c.p.route()
 	c.loop.Lock()
 	defer c.loop.Unlock()
@@ -141,7 +135,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	}
 	// Order holds only within one pipeline. After HELLO, AUTH, a change of the upstream, and before or after
 	// large reads, the earlier commands must end first.
-	if (pipe != c.pipe && c.inFlight > 0) || (c.ahead.inFlight > 0 && !r.repeatable) {
+	if pipe != c.pipe && c.inFlight > 0 {
 		return false
 	}
 	if r.expected > 0 && !pipe.IsForLarge() {
@@ -196,7 +190,6 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		call.Slot, call.Read = uint16(max(slot, 0)), cmd.Spec.Flags.Has(command.ReadOnly)
 		call.Tracked = r.tracked
 		call.Expected = int32(min(r.expected, resp.MaxProtoBulk))
-		r.countAhead()
 		// Redis answers TRYAGAIN for as long as the keys of a moving slot are on two nodes. A read of
 		// several keys need not wait for that: Receive splits it.
 		call.Impatient = k == splittable && call.Read && len(cmd.Args) > 2 && sh.cluster && !sh.native
@@ -215,9 +208,6 @@ func (r *request) Receive(reply []byte, err error) {
 	}
 	if err == nil {
 		r.noteSize(r.cmd.ID, &r.call, reply)
-	}
-	if r.ahead && r.putsOff(reply, err) {
-		return
 	}
 	if r.readKey != 0 && err == nil {
 		r.noteReply(reply)

@@ -51,7 +51,6 @@ func (h handler) clientTracking(s server.Client, cmd Command, w *resp.Writer) {
 
 func (h handler) Track(s server.Client, prefixes []string) {
 	c := h.clientOf(s)
-	c.s.Pin()
 	t := &tracker{c: c, broadcast: len(prefixes) > 0}
 	t.upstream = respclient.Tracking{Options: trackingOptions(prefixes, c.s.SkipsOwnChanges()), Invalidate: t.invalidate, Dialed: t.dialEnded}
 	if c.tracker != nil && slices.Equal(c.tracker.upstream.Options, t.upstream.Options) {

@@ -37,7 +37,6 @@ const (
 	replyAwaited        // the session waits for it
 	replyFinished
 	replyDropped // the session has ended
-	replyPutOff  // see ahead.go
 )
 
 // Reply is a deferred reply. The Handler provides it, usually inside its own record of a request.
@@ -67,8 +66,6 @@ type Reply struct {
 // session, except for the atomic fields.
 type deferred struct {
 	loopIndex  int
-	assigned   int  // the loopIndex that it has while all loops work
-	pinned     bool // see Pin
 	head, tail *Reply
 	count      int
 	bytes      int           // of requests and of Reply.behind
@@ -90,7 +87,6 @@ type deferred struct {
 	lastSettled *Reply
 
 	heldUp heldUp
-	ahead  readAhead
 
 	parked      atomic.Int32 // replies in the queue that are or were parked
 	shown       atomic.Int32 // count, negated at the limit of commands in flight
@@ -111,7 +107,6 @@ func (s *Session) Defer(r *Reply, size int) {
 	if d.head == nil {
 		if !d.cutShort {
 			d.restart(s.timer.since)
-			d.ahead.begin(s.srv, s.timer.since)
 		}
 		d.head = r
 		r.state.Store(replyAwaited)
@@ -195,16 +190,8 @@ func (d *deferred) awaitPass() bool {
 
 // await makes Finish wake the session. It returns false if it is too late for that.
 func (r *Reply) await() bool {
-	for state := r.state.Load(); state != replyFinished; state = r.state.Load() {
-		if !r.state.CompareAndSwap(state, replyAwaited) {
-			continue
-		}
-		if state == replyPutOff {
-			r.Owner.(Repeater).Repeat(true)
-		}
-		return true
-	}
-	return false
+	state := r.state.Load()
+	return state != replyFinished && r.state.CompareAndSwap(state, replyAwaited)
 }
 
 // inFlightFull reports whether the session must wait for replies before its next command.
@@ -215,13 +202,7 @@ func (d *deferred) full(srv *Server) bool {
 }
 
 func (d *deferred) tooMany(srv *Server, inFlight int) bool {
-	readsAhead := srv.o.Relay != nil && d.ahead.allowed && inFlight < aheadReads
-
-	return inFlight >= srv.o.InFlight || (d.exceedsEstimate(inFlight) && !readsAhead)
-}
-
-func (d *deferred) exceedsEstimate(inFlight int) bool {
-	return inFlight >= minInFlight && int64(inFlight)*int64(d.estimate) >= inFlightBytes
+	return inFlight >= srv.o.InFlight || inFlight >= minInFlight && int64(inFlight)*int64(d.estimate) >= inFlightBytes
 }
 
 func (d *deferred) tooLarge(srv *Server) bool {
@@ -277,7 +258,6 @@ func (s *Session) collect() {
 			break
 		}
 		d.estimate = max(len(r.Buf), d.estimate-d.estimate/16)
-		d.ahead.noteReply(s.srv, len(r.Buf))
 		d.in, d.out = d.in+r.size, d.out+len(r.Buf)
 		switch {
 		case r.silent:
@@ -342,11 +322,8 @@ func (s *Session) dropDeferred() {
 	for r := d.head; r != nil; r = d.head {
 		d.head = r.next
 		r.hurry()
-		switch r.state.Swap(replyDropped) {
-		case replyFinished:
+		if r.state.Swap(replyDropped) == replyFinished {
 			r.release()
-		case replyPutOff:
-			r.Owner.(Repeater).Repeat(false)
 		}
 	}
 	d.count, d.bytes, d.behind, d.settled, d.lastSettled = 0, 0, 0, 0, nil

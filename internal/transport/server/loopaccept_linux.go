@@ -30,8 +30,7 @@ func (a *rawArrival) serve(s *Session) {
 	c := &loopConn{buffers: buffers{srv: s.srv, s: s}, assigned: a.loop, l: a.loop.loopPool.loopFor(a.loop), fd: int32(a.fd)}
 	s.transport = c
 	if s.relayed {
-		s.deferred.loopIndex = c.l.loopIndex
-		s.deferred.assigned = a.loop.loopIndex
+		s.deferred.loopIndex = a.loop.loopIndex
 	}
 	a.loop.load.Add(1)
 	if s.srv.o.TLS != nil && !isUnix(a.local) {
@@ -83,7 +82,9 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 		}
 		return nil, errors.Join(err, unix.Close(int(l.socket.fd)))
 	}
-	if count > 1 && l.loops[0].poller.MayHold() {
+	// The sessions of a Relay share the upstream connections of their loop. On fewer loops, more of them would wait for
+	// one slow command.
+	if count > 1 && l.loops[0].poller.MayHold() && s.o.Relay == nil {
 		l.working.Store(1)
 	}
 	gate := newHandshakeGate(s.o.BufferLimit)

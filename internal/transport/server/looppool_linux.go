@@ -75,14 +75,10 @@ func (l *loop) balance() {
 	l.streams.hasUnread()
 	for i, c := range l.misplaced {
 		l.misplaced[i] = nil
-		c.inMisplaced = false
-		switch {
-		case c.s.relayed:
-			c.followPool()
-		case c.stream.state == streaming:
+		if c.stream.state == streaming {
 			c.stopStream() // it moves after its next request
-		case c.movable():
-			c.moveTo(c.home())
+		} else if c.movable() {
+			c.moveTo(l.loopPool.loopFor(c.assigned))
 		}
 	}
 	l.misplaced = l.misplaced[:0]
@@ -94,27 +90,19 @@ func (c *loopConn) movable() bool {
 		c.waiting == 0 && c.stream.state == polled && c.stream.first == 0
 }
 
-// markMisplaced has balance look at the connection. It is listed once, since it may belong to another loop afterwards.
-func (c *loopConn) markMisplaced() {
-	if !c.inMisplaced {
-		c.inMisplaced = true
-		c.l.misplaced = append(c.l.misplaced, c)
-	}
-}
-
 // moveTo hands the connection to another loop, unless a message about it is on its way. It sends
 // both kinds of message itself, which keeps other goroutines from reading c.l meanwhile.
-func (c *loopConn) moveTo(to *loop) (moved bool) {
+func (c *loopConn) moveTo(to *loop) {
 	l := c.l
 	if c.stopRequested.Swap(true) {
-		return false
+		return
 	}
 	if c.pushPending.Swap(true) {
 		l.post(c, stopRequested)
-		return false
+		return
 	}
 	if !c.control(unix.EPOLL_CTL_DEL, 0) {
-		return false
+		return
 	}
 	l.unwatch(c)
 	c.vacate()
@@ -131,5 +119,4 @@ func (c *loopConn) moveTo(to *loop) (moved bool) {
 	c.l = to
 	to.inbox = append(to.inbox, message{c, arrived}, message{c, stopRequested}, message{c, pushPending})
 	to.signal()
-	return true
 }

@@ -25,10 +25,6 @@ type Relay interface {
 	Flush(loopIndex int)
 	// Leaving says that a session only waits for its deferred replies, and then ends.
 	Leaving(s *Session)
-	// IsSettling reports whether a session waits for nothing but ordinary replies, and so can soon be moved.
-	IsSettling(s *Session) bool
-	// Move gives a session without deferred replies another index, unless it returns false. Neither may block.
-	Move(s *Session, loopIndex int) bool
 
 	// Interest reports the first subscriber of a name, or that the last has gone. kind is
 	// SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE. It must not block.
@@ -49,17 +45,6 @@ type Relay interface {
 // LoopIndex returns the number of the session's event loop. Sessions without one are spread over as
 // many numbers as Options.Loops says.
 func (s *Session) LoopIndex() int { return s.deferred.loopIndex }
-
-// Pin keeps a session on one loop for good, because the Relay is about to tie something to that. If it can, it first gives the session the
-// index that it would have under load, so that pinned sessions do not gather on the few loops of a calm time.
-func (s *Session) Pin() {
-	d := s.deferred
-	if !d.pinned && d.head == nil && s.srv.o.Relay.Move(s, d.assigned) {
-		d.loopIndex = d.assigned
-	}
-
-	d.pinned = true
-}
 
 // WantsOtherDatabase reports whether the session's last SELECT named another database than its own. That
 // was refused, for whatever reason, but the client may not have looked.

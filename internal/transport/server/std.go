@@ -96,7 +96,6 @@ func newStdTransport(srv *Server, s *Session, conn net.Conn) *stdTransport {
 	s.lane = uint8(s.id % sharedLanes)
 	if s.relayed {
 		s.deferred.loopIndex = int(s.id % uint64(max(srv.o.Loops, 1)))
-		s.deferred.assigned = s.deferred.loopIndex
 	}
 	return t
 }
