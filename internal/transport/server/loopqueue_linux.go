@@ -28,6 +28,8 @@ type chunk struct {
 	rest []byte
 	size int
 	from []byte // the reply buffer that rest is the end of, if it was handed over
+
+	large *unsentReply // takes the place of from for a large buffer
 }
 
 // sendLater queues the replies in s.w.Buf, of which n bytes were sent.
@@ -69,13 +71,33 @@ func (c *loopConn) enqueue(n int) error {
 		c.addWaiting(len(shared))
 		return nil
 	case cap(buf) > keepSize && len(b) > min(cap(buf)/2, maxSend):
+		handed := c.handOver(buf, n)
 		c.s.w.Buf = nil
-		c.account(len(c.in)+c.lists, c.queueHeld+cap(buf), 0, true)
-		c.queue = append(c.queue, chunk{b, cap(buf), buf})
+		c.account(len(c.in)+c.lists, c.queueHeld+handed.size, 0, true)
+		c.queue = append(c.queue, handed)
 		c.addWaiting(len(b))
 		return nil
 	}
 	return c.copyToQueue(b)
+}
+
+// handOver makes a chunk of a reply buffer, of which n bytes were sent.
+func (c *loopConn) handOver(buf []byte, n int) chunk {
+	if cap(buf) <= largeSize {
+		return chunk{rest: buf[n:], size: cap(buf), from: buf}
+	}
+
+	// The rest has no capacity left, or the queue would append to what other clients read too.
+	large := c.l.unsent.hold(buf)
+	return chunk{rest: slices.Clip(large.bytes[n:]), size: cap(large.bytes), large: large}
+}
+
+// release gives the buffer of a chunk up.
+func (c *loopConn) release(q *chunk) {
+	if q.large != nil {
+		c.l.unsent.release(q.large)
+	}
+	c.keepSent(q.from)
 }
 
 // copyToQueue fills the last chunk and appends new ones. c.mu is held.
@@ -183,7 +205,7 @@ func (c *loopConn) dequeue(n int) {
 		}
 		n -= len(q.rest)
 		freed += q.size
-		c.keepSent(q.from)
+		c.release(q)
 		done++
 	}
 	if done == 0 {
@@ -200,8 +222,8 @@ func (c *loopConn) dequeue(n int) {
 
 // dropQueue forgets the replies that wait.
 func (c *loopConn) dropQueue() {
-	for _, q := range c.queue {
-		c.srv.largePool.put(q.from)
+	for i := range c.queue {
+		c.release(&c.queue[i])
 	}
 	c.queue = nil
 	if c.tls != nil {
