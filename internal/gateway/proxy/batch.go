@@ -164,7 +164,7 @@ func (b *batch) groupBySlot() {
 		s := known[g]
 		if s == nil {
 			s = &slotBatch{of: b, stage: g.stage}
-			s.call = respclient.Call{To: s, Slot: uint16(max(p.slot, 0)), Tracked: b.r.tracked}
+			s.call = respclient.Call{To: s, Sender: b.r.call.Sender, Slot: uint16(max(p.slot, 0)), Tracked: b.r.tracked}
 			known[g] = s
 			b.waiting = append(b.waiting, s)
 		}

@@ -16,6 +16,7 @@ import (
 type client struct {
 	p    *Proxy
 	s    *server.Session
+	id   uint64 // of the session; 0 for the calls of the proxy itself
 	loop *loopState
 
 	// Owned by the goroutine that drives the session.
@@ -57,7 +58,7 @@ func (p *Proxy) clientOf(s server.Client) *client {
 	c, ok := s.Attachment().(*client)
 	if !ok {
 		session := s.(*server.Session)
-		c = &client{p: p, s: session, loop: p.loops[session.LoopIndex()], account: p.own}
+		c = &client{p: p, s: session, id: session.ID(), loop: p.loops[session.LoopIndex()], account: p.own}
 		c.drained.L = c.loop
 		s.SetAttachment(c)
 	}

@@ -148,6 +148,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		r.disown(cmd)
 	}
 	c.pipe = pipe
+	r.call.Sender = c.id
 	c.inFlight++
 	if !cmd.Spec.Flags.Has(command.ReadOnly) {
 		c.writing++

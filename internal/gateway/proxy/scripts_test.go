@@ -233,7 +233,7 @@ func TestAskingForAScriptHeldUpTheOtherClients(t *testing.T) {
 			other.do("GET " + keyAt(p, asked))
 			n := c.send(fmt.Sprintf(call, 1))
 
-			<-time.After(10 * time.Millisecond)
+			<-time.After(25 * time.Millisecond) // they wait for as long as a healthy lookup may take
 			began := time.Now()
 			other.want("GET "+keyAt(p, asked), "nil")
 			if took := time.Since(began); took > 2*time.Millisecond {

@@ -119,6 +119,7 @@ func (r *request) split(args [][]byte) {
 		p.call.Bytes, p.call.To, p.call.Deadline, p.call.Slot, p.call.Read = w.Buf[start:], p, r.call.Deadline, ring.Slot(own[0]), read
 		p.call.Tracked, p.call.Preface = r.tracked, r.call.Preface
 		p.call.MayLag = r.call.MayLag
+		p.call.Sender = r.call.Sender
 		if r.expected > 0 {
 			p.call.Expected = int32(r.c.p.large.ofKey(command.Get, r.account.db, own[0]))
 		}

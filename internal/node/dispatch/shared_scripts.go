@@ -1,10 +1,8 @@
 package dispatch
 
 import (
-	"maps"
+	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/node/scriptshare"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -42,62 +40,48 @@ func (d *Dispatcher) fetchScriptsOf(s Session, t Transaction, w *resp.Writer) bo
 	return d.fetchScripts(s, slot, lacking, w)
 }
 
-// All clients of a proxy share its connection, and would wait while the members are asked. So its command is refused meanwhile.
-// The proxy repeats it before any other of its slot, which is how the node knows the command that may have the answer: to a later
-// one it would be too old, since a client may have sent the script elsewhere in between.
+// The server finds it by type assertion, and would silently do without it.
+var _ server.ScriptFinder = (*Dispatcher)(nil)
 
-const (
-	// maxLookups bounds those of one connection. Further commands wait.
-	maxLookups = 1024
-	// answerLife is how long an answer waits for its command, which may have timed out.
-	answerLife = 100 * time.Millisecond
-)
+// LacksScript implements server.ScriptFinder.
+func (d *Dispatcher) LacksScript(cmd *command.Command, args [][]byte) bool {
+	return len(d.cluster.Scripts.Lacking(nil, cmd, args)) > 0
+}
 
-// scriptLookups are those that the refused commands of a session have begun.
+// scriptLookups is what a session has asked the members.
 type scriptLookups struct {
-	begun   map[lookupKey]*scriptshare.Lookup
+	// The many callers of a new script share the last lookup if they came in its pass. To a command that arrived after
+	// it began, "not found" would be too old: its client may have sent the script to another node in between.
+	pass    server.Pass
+	digests []string
+
+	waits   scriptshare.Waits
 	fetched bool // the present transaction has had its own
 }
 
-type lookupKey struct {
-	slot    uint16
-	digests string
-}
-
-// fetchScripts asks the members for scripts. It returns false if it has answered TRYAGAIN instead of waiting for them.
+// fetchScripts asks the members for scripts. All clients of a proxy share its connection, and wait meanwhile. So if the members are
+// slow, it answers TRYAGAIN and returns false, and the proxy repeats the command on another connection.
 func (d *Dispatcher) fetchScripts(s Session, slot uint16, lacking []string, w *resp.Writer) bool {
 	session, isSession := s.(*server.Session)
-	if len(lacking) == 0 || !isSession || !session.TakesScriptsLater() {
+	if len(lacking) == 0 || !isSession {
 		d.cluster.Scripts.Fetch(lacking)
 		return true
 	}
 
-	st := &openState(s).scripts
-	if st.fetched {
+	last := &openState(s).scripts
+	if last.fetched || (last.pass == session.Pass() && slices.Equal(last.digests, lacking)) {
 		return true
 	}
 
-	maps.DeleteFunc(st.begun, func(_ lookupKey, l *scriptshare.Lookup) bool { return l.Age() > answerLife })
-	key := lookupKey{slot, strings.Join(lacking, "")}
-	lookup := st.begun[key]
-	if lookup == nil && len(st.begun) == maxLookups {
+	if !session.TakesScriptsAside() {
 		d.cluster.Scripts.Fetch(lacking)
-		return true
-	}
-	if lookup == nil {
-		lookup = d.cluster.Scripts.Begin(lacking)
-	}
-
-	if lookup.IsOver() {
-		delete(st.begun, key)
-		return true
+	} else if !d.cluster.Scripts.FetchQuickly(lacking, &last.waits) {
+		w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " " + replycode.AwaitsScript + " from the other nodes; repeat the command")
+		return false
 	}
 
-	if st.begun == nil {
-		st.begun = map[lookupKey]*scriptshare.Lookup{}
-	}
-	st.begun[key] = lookup
-	w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " " + replycode.AwaitsScript + " from the other nodes; repeat the command")
+	last.pass = session.Pass()
+	last.digests = lacking
 
-	return false
+	return true
 }

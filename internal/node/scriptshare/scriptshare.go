@@ -69,7 +69,7 @@ type Service struct {
 	spares spares
 	wake   await.Signal
 	known  atomic.Int64 // the latest era that the others have been told of, or have told
-	slow   atomic.Bool  // the latest Lookup was not quick
+	slow   atomic.Bool  // the latest Fetch took longer than healthyLookup
 
 	mu     sync.Mutex
 	silent map[topology.NodeID]bool // no command waits for these again until they have answered
@@ -115,22 +115,6 @@ func (s *Service) Lacking(digests []string, cmd *command.Command, args [][]byte)
 		}
 	}
 	return digests
-}
-
-// Fetch makes the node keep those of some scripts that any member has. It waits for the network.
-func (s *Service) Fetch(digests []string) {
-	slices.Sort(digests)
-
-	for lacking := range slices.Chunk(slices.Compact(digests), messageScripts) {
-		// An answer may have had no room for all, or a flush may have crossed it.
-		for len(lacking) > 0 {
-			var more bool
-			lacking, more = s.fetchOnce(lacking)
-			if !more {
-				break
-			}
-		}
-	}
 }
 
 // fetchOnce returns the digests that are still lacking, and whether asking again may help.

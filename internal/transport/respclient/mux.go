@@ -135,6 +135,7 @@ func (m *Mux) Trim() {
 	m.now = time.Since(m.epoch)
 	for p := range m.pipelines {
 		p.spare = nil
+		p.asides.trim()
 		for addr, w := range p.wires {
 			w.trim()
 			if w.conn == nil && !w.dialing && m.now > w.notBefore+forgetAfter {

@@ -31,6 +31,15 @@ const (
 	needWorker                // a command may have to wait: call process on another goroutine
 )
 
+// Pass tells the passes of a session apart. All commands of one had arrived before the first of them ran.
+type Pass struct {
+	began   time.Time
+	earlier uint16 // a coarse clock gives several passes one time
+}
+
+// Pass returns the current one.
+func (s *Session) Pass() Pass { return Pass{s.now, s.earlier} }
+
 // process makes one pass over in, the bytes that were read and not yet consumed: it executes their
 // commands, appends the replies to s.w.Buf and returns how many bytes it consumed.
 //

@@ -36,8 +36,8 @@ func (s *Session) declareOrder(word []byte) {
 	if string(word) == replycode.CapaSignOff {
 		s.change(func(p *profile) { p.signsOff = true })
 	}
-	if string(word) == replycode.CapaScriptsLater {
-		s.change(func(p *profile) { p.scriptsLater = true })
+	if string(word) == replycode.CapaScriptsAside {
+		s.change(func(p *profile) { p.scriptsAside = true })
 	}
 	if addr, ok := bytes.CutPrefix(word, []byte(replycode.CapaOwnerOnly)); ok {
 		s.declareOwnerOnly(addr)
@@ -51,8 +51,14 @@ func (s *Session) declareOrder(word []byte) {
 // Ordered reports whether the client has said CLIENT CAPA ordered, as a proxy does.
 func (s *Session) Ordered() bool { return s.refused != nil }
 
-// TakesScriptsLater reports whether the client has also said replycode.CapaScriptsLater.
-func (s *Session) TakesScriptsLater() bool { return s.Ordered() && s.profile.Load().scriptsLater }
+// TakesScriptsAside reports whether the client has also said replycode.CapaScriptsAside.
+func (s *Session) TakesScriptsAside() bool { return s.Ordered() && s.profile.Load().scriptsAside }
+
+// ScriptFinder is a Handler that asks other nodes for the scripts that it lacks.
+type ScriptFinder interface {
+	// LacksScript tells whether it would do so for a command.
+	LacksScript(cmd *command.Command, args [][]byte) bool
+}
 
 // signsOff reports whether a session that executes nothing more should end with replycode.SignOff.
 func (s *Session) signsOff() bool {
@@ -72,9 +78,16 @@ func (s *Session) overtakes(cmd *command.Command, args [][]byte) bool {
 		return false
 	}
 	slot := ring.Slot(args[keys[0]])
-	_, refused := s.refused[slot]
-	if refused {
-		s.w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " had an earlier command refused; repeat them in order")
+	if _, refused := s.refused[slot]; !refused {
+		return false
 	}
-	return refused
+
+	// Its next attempt would be refused for the script, and all commands behind it once more.
+	why := "had an earlier command refused"
+	if finder, ok := s.srv.o.Handler.(ScriptFinder); ok && s.TakesScriptsAside() && finder.LacksScript(cmd, args) {
+		why = replycode.AwaitsScript
+	}
+
+	s.w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " " + why + "; repeat them in order")
+	return true
 }

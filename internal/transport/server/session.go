@@ -110,7 +110,7 @@ type profile struct {
 	readOnly, triesAgain      bool
 	readsFresh                bool
 	signsOff                  bool
-	scriptsLater, sumsFeeds   bool
+	scriptsAside, sumsFeeds   bool
 	noEvict                   bool
 	ownerOnlyProxy            string // see OwnerOnlyProxies
 }
