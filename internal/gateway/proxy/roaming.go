@@ -48,8 +48,12 @@ func (c *client) mayRoam(r *request, sh *shape, cmd *Command) bool {
 	return !r.inner && sh.native && sh.cluster && slices.ContainsFunc(cmd.Queued, keyless)
 }
 
-// transactRoaming runs such a transaction. Whether a script lists keys shows only when the commands around it have run, so it
-// then runs on all nodes after them. Otherwise the transaction would stay half done.
+// errListsTooEarly begins as the error of a node, which lets no script list keys in a transaction that holds one slot.
+const errListsTooEarly = "ERR This Redis command is not allowed from script: through the proxy, a script that lists keys must be " +
+	"the last command of its transaction; it has had no effect, so send it by itself"
+
+// transactRoaming runs such a transaction. Whether a script lists keys shows only when the commands around it have run. It can
+// then still run on all nodes, but only if it is the last: otherwise it might delete what the later ones have written.
 func (c *client) transactRoaming(u *upstream, j *job) {
 	reply := c.runStep(u, j.Command, j.r, j.r.call.Deadline)
 	if !bytes.Contains(reply, []byte("\n-"+replycode.Wide+" ")) {
@@ -60,8 +64,13 @@ func (c *client) transactRoaming(u *upstream, j *job) {
 	all := decode(reply)
 	for i, queued := range j.Queued[:min(len(j.Queued), len(all.Elems))] {
 		wasUndone := isError(all.Elems[i]) && resp.ReplyError(all.Elems[i].Str).Code() == replycode.Wide
-		if wasUndone && namesNoKeys(queued.Spec, queued.Args) {
+
+		switch {
+		case !wasUndone || !namesNoKeys(queued.Spec, queued.Args):
+		case i == len(j.Queued)-1:
 			all.Elems[i] = u.runOnEach(&job{queued, roaming, j.r})
+		default:
+			all.Elems[i] = errorValue(errListsTooEarly)
 		}
 	}
 	j.r.answer(all)

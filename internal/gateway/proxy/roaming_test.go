@@ -62,7 +62,7 @@ func TestGroupFlushByScriptLeavesKeysBehind(t *testing.T) {
 	c.want("GET n", "2")
 }
 
-func TestTransactionRanWithoutItsScriptThatListsKeys(t *testing.T) {
+func TestScriptThatListsKeysRunsAtTheEndOfATransaction(t *testing.T) {
 	const source = "for _, key in ipairs(redis.call('keys', 'page:*')) do redis.call('del', key) end return 1"
 
 	for _, mode := range []Splitting{SplitWrites, SplitAll} {
@@ -71,14 +71,32 @@ func TestTransactionRanWithoutItsScriptThatListsKeys(t *testing.T) {
 			s.storePages(p)
 
 			c := s.dial(p.Addr())
-			c.send("MULTI; INCR version")
+			c.send("MULTI; INCR version; EVAL return(5) 0")
 			_, err := c.Write(resp.AppendCommandStrings(nil, "EVAL", source, "0"))
 			check(t, err)
-			c.expect(3+c.send("EVAL return(5) 0; EXEC; SET page:1 new; GET page:1"), "OK; QUEUED; QUEUED; QUEUED; [1 3 5]; OK; new")
+			c.expect(4+c.send("EXEC; SET page:1 new; GET page:1"), "OK; QUEUED; QUEUED; QUEUED; [1 5 3]; OK; new")
 
 			if left := s.pagesLeft(p); left > 0 {
 				t.Errorf("%s: %d pages are left", mode, left)
 			}
+		})
+	}
+}
+
+func TestScriptThatListsKeysNeverDeletesWhatItsTransactionWritesLater(t *testing.T) {
+	const source = "for _, key in ipairs(redis.call('keys', '*menu*')) do redis.call('del', key) end return 1"
+
+	for mode, keys := range map[Splitting][2]string{SplitWrites: {"{menu}1", "{menu}2"}, SplitAll: {"menu1", "menu2"}} {
+		withSite(t, nil, func(t *testing.T, s *site) {
+			c := s.dial(s.proxy("proxy", Options{Split: mode}).Addr())
+			c.want("SET menu old; MULTI", "OK; OK")
+
+			_, err := c.Write(resp.AppendCommandStrings(nil, "EVAL", source, "0"))
+			check(t, err)
+
+			sent := c.send("SET " + keys[0] + " new; SET " + keys[1] + " new; EXEC")
+			c.expect(1+sent, "QUEUED; QUEUED; QUEUED; [-ERR This Redis command is not allowed from script... OK OK]")
+			c.want("MGET menu "+keys[0]+" "+keys[1], "[old new new]")
 		})
 	}
 }
