@@ -3,6 +3,8 @@ package proxy
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -71,7 +73,7 @@ func (s *subscriber) tellCounts(f *feed) {
 }
 
 // AnswerPubSub implements server.Relay.
-func (h handler) AnswerPubSub(args [][]byte) []byte {
+func (h handler) AnswerPubSub(id command.ID, args [][]byte) []byte {
 	u, _ := h.route()
 	sh := u.shape.Load()
 	if !h.o.CountForAll || sh == nil {
@@ -86,12 +88,16 @@ func (h handler) AnswerPubSub(args [][]byte) []byte {
 	var failure error
 	nodes := u.nodes()
 	for _, addr := range nodes[:min(len(nodes), countTries)] {
+		before := h.srv.OwnCounts(id, args)
 		reply, why, err := u.askForSums(addr, args)
+
 		switch {
 		case err != nil:
 			failure = err
 		case why != "":
 			lacks = why
+		case isTooFew(countsIn(id, decode(reply)), before, h.srv.OwnCounts(id, args)):
+			failure = fmt.Errorf("%s: %w", addr, errTooFew)
 		default:
 			return reply
 		}
@@ -107,6 +113,38 @@ func (h handler) AnswerPubSub(args [][]byte) []byte {
 	w.Error(unavailable(failure))
 
 	return w.Buf
+}
+
+// errTooFew is the answer of a node that has just started or come back, and to which the proxies have yet to subscribe.
+var errTooFew = errors.New("it does not know all subscribers yet; repeat the command")
+
+// countsIn returns what server.Server.OwnCounts does, from a reply. An error has none.
+func countsIn(id command.ID, reply resp.Value) (counts []int64) {
+	switch {
+	case isError(reply):
+		return nil
+	case id == command.PubSubNumPat:
+		return []int64{reply.Int}
+	case id == command.PubSubChannels, id == command.PubSubShardChannels:
+		return []int64{int64(len(reply.Elems))}
+	}
+
+	for i := 1; i < len(reply.Elems); i += 2 {
+		counts = append(counts, reply.Elems[i].Int)
+	}
+
+	return counts
+}
+
+// isTooFew reports whether a count for all proxies is below this one's own, both before and after the question.
+func isTooFew(counts, before, after []int64) bool {
+	for i := range min(len(counts), len(before)) {
+		if counts[i] < min(before[i], after[i]) {
+			return true
+		}
+	}
+
+	return false
 }
 
 // askForSums returns a node's reply to PUBSUB for all feeds, or what it lacks for that.

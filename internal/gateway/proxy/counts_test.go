@@ -95,3 +95,37 @@ func TestOwnCountPassedForThatOfAllWhileNoNodeAnswered(t *testing.T) {
 		c.want("PUBSUB NUMSUB requests", "-RCUNAVAILABLE...")
 	})
 }
+
+func TestCountBelowTheProxysOwnIsNoAnswer(t *testing.T) {
+	// A node forgets the subscriptions of a connection that ends. Those of the proxy end here before it has noticed.
+	forget := func(s *site, name string) {
+		s.dial(name + ":7001").do("CLIENT KILL TYPE pubsub")
+	}
+
+	for question, want := range map[string]string{
+		"PUBSUB NUMSUB none requests": "[none 0 requests 2]",
+		"PUBSUB SHARDNUMSUB room":     "[room 2]",
+		"PUBSUB CHANNELS r*":          "[requests]",
+		"PUBSUB NUMPAT":               "1",
+	} {
+		withSite(t, nil, func(t *testing.T, s *site) {
+			p := s.proxy("proxy", Options{CountForAll: true})
+			for range 2 {
+				s.dial(p.Addr()).do("SUBSCRIBE requests; SSUBSCRIBE room; PSUBSCRIBE r*")
+			}
+			c := s.dial(p.Addr())
+			c.want(question, want)
+
+			first, others := publishingNode(p)
+			forget(s, first)
+			c.want(question, want)
+
+			for _, name := range others {
+				forget(s, name)
+			}
+			if got := c.do(question); got != want && !strings.HasPrefix(got, "-RCUNAVAILABLE") {
+				t.Errorf("%s gives %s, want %s or an error", question, got, want)
+			}
+		})
+	}
+}

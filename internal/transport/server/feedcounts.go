@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
 )
 
@@ -61,6 +62,48 @@ func (s *Session) countPatterns() (n int) {
 	}
 
 	h.eachName(s, onPattern, func(string) { n++ })
+
+	return n
+}
+
+// OwnCounts returns what a subcommand of PUBSUB would count among the confirmed subscriptions of this server: the subscribers of each
+// name for NUMSUB and SHARDNUMSUB, and otherwise the number of names.
+func (s *Server) OwnCounts(id command.ID, args [][]byte) []int64 {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+
+	names := s.hub.names[onChannel]
+	switch id {
+	case command.PubSubShardNumSub, command.PubSubShardChannels:
+		names = s.hub.names[onShard]
+	case command.PubSubNumPat:
+		names = s.hub.names[onPattern]
+	}
+
+	var counts []int64
+	if id == command.PubSubNumSub || id == command.PubSubShardNumSub {
+		for _, name := range args[2:] {
+			counts = append(counts, names[string(name)].confirmed())
+		}
+		return counts
+	}
+
+	var matching int64
+	for name, all := range names {
+		if all.confirmed() > 0 && (len(args) < 3 || matchName(string(args[2]), name)) {
+			matching++
+		}
+	}
+
+	return []int64{matching}
+}
+
+func (all subscribers) confirmed() (n int64) {
+	for _, hears := range all {
+		if hears {
+			n++
+		}
+	}
 
 	return n
 }

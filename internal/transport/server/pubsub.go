@@ -213,7 +213,7 @@ func (s *Session) relaysPubSub(cmd *command.Command, args [][]byte) bool {
 		return false
 	}
 
-	reply := relay.AnswerPubSub(args)
+	reply := relay.AnswerPubSub(cmd.ID, args)
 	s.w.Raw(reply)
 
 	return reply != nil

@@ -39,7 +39,7 @@ type Relay interface {
 	Subscribed(kind command.ID, names []string) (refusal string)
 	Unsubscribed()
 	// AnswerPubSub returns the encoded reply to a subcommand of PUBSUB, or nil if this server's own is right.
-	AnswerPubSub(args [][]byte) []byte
+	AnswerPubSub(id command.ID, args [][]byte) []byte
 }
 
 // LoopIndex returns the number of the session's event loop. Sessions without one are spread over as
