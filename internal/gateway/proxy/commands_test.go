@@ -87,6 +87,7 @@ var behaviours = map[string]func(*testing.T, *Proxy, *conn){
 		eventually(t, "the link to come back", func() bool { return p.metric("pinned_links") == 0 })
 	},
 	"BatchWriteIsSplitBySlot":      batchWriteIsSplitBySlot,
+	"BatchReadIsSplitBySlot":       batchReadIsSplitBySlot,
 	"OtherTransactionsAreNotSplit": otherTransactionsAreNotSplit,
 	"AnyTransactionIsSplitIfAsked": anyTransactionIsSplitIfAsked,
 	"ScriptSentOnceRunsEverywhere": scriptSentOnceRunsEverywhere,

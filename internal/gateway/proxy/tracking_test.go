@@ -56,7 +56,7 @@ func trackingOptInAndNoLoop(t *testing.T, p *Proxy, c *conn) {
 	c.want("CLIENT CACHING YES; MULTI; PTTL a; PTTL b; MGET a b; EXEC", "OK; OK; QUEUED; QUEUED; QUEUED; [-2 -2 [nil nil]]")
 	other.want("MSET {a}plain 1 {a}later 1 a 1 b 1", "OK")
 	c.hears("[invalidate [a]]", "[invalidate [b]]")
-	c.exec("PTTL a; MGET a b", "-CROSSSLOT...")
+	c.exec("PTTL a; INCR b", "-CROSSSLOT...")
 	c.Close()
 	eventually(t, "the connections to close", func() bool { return p.metric("tracking_clients") == 0 })
 }

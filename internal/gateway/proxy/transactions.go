@@ -10,7 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// Cache frameworks wrap a batch of writes in MULTI to save round trips, not for atomicity, and some
+// Cache frameworks wrap a batch of reads or writes in MULTI to save round trips, not for atomicity, and some
 // clients do so with every pipeline. This file says which transactions are split by slot.
 
 // Splitting is the setting split-transactions.
@@ -23,7 +23,8 @@ const (
 	SplitAll     Splitting = "all"
 )
 
-const errCrossSlotExec = errCrossSlot + "; the proxy splits no transaction after WATCH, and by default only unconditional writes, deletes and expiries; " +
+const errCrossSlotExec = errCrossSlot + "; the proxy splits no transaction after WATCH, and by default only one that has nothing but reads, " +
+	"or nothing but unconditional writes, deletes and expiries; " +
 	"set split-transactions to all (then a transaction is atomic only per slot, and a retry may count twice), or give the keys one {hash tag}"
 
 func (p *Proxy) splitting() Splitting { return p.splitMode.Load().(Splitting) }
@@ -41,14 +42,24 @@ func (p *Proxy) setSplitting(value string) error {
 
 // allowSplit marks a transaction that may be split if its keys are in several slots.
 func (c *client) allowSplit(exec *Command) {
-	switch mode := c.p.splitting(); {
-	case c.sentWatch, mode == SplitNothing:
-	case c.s.Tracks() && isCachedMGet(exec.Queued):
-		exec.isBatch = true
-	default:
-		exec.isBatch = mode == SplitAll || isBatchWrite(exec.Queued)
-		exec.abortsWhole = mode == SplitAll
+	mode := c.p.splitting()
+	if c.sentWatch || mode == SplitNothing {
+		return
 	}
+
+	reads := isBatchRead(exec.Queued)
+	exec.isBatch = mode == SplitAll || reads || isBatchWrite(exec.Queued)
+
+	// A client that tracks fills its cache by such reads, and a rehearsal would triple their round trips.
+	exec.abortsWhole = mode == SplitAll && !(reads && c.s.Tracks())
+}
+
+// isBatchRead reports whether a transaction changes nothing. Its reads are then no snapshot, like those of a split MGET.
+func isBatchRead(queued []Command) bool {
+	return !slices.ContainsFunc(queued, func(c Command) bool {
+		id := c.Spec.ID
+		return !c.Spec.Flags.Has(command.ReadOnly) && id != command.Ping && id != command.Echo && id != command.Time && id != command.Select
+	})
 }
 
 // isUnconditional reports whether a command has the same effect whatever its keys hold, so that a
@@ -71,13 +82,6 @@ func isUnconditional(c Command) bool {
 // isBatchWrite reports whether a transaction holds nothing but unconditional writes.
 func isBatchWrite(queued []Command) bool {
 	return !slices.ContainsFunc(queued, func(c Command) bool { return !isUnconditional(c) })
-}
-
-// isCachedMGet reports whether a transaction is PTTL of some keys and then MGET. That is how rueidis fills
-// its cache, and MGET is atomic only per slot anyway.
-func isCachedMGet(queued []Command) bool {
-	other := slices.IndexFunc(queued, func(c Command) bool { return c.Spec.ID != command.PTTL })
-	return other > 0 && other == len(queued)-1 && queued[other].Spec.ID == command.MGet
 }
 
 // spreadError turns an error in place of EXEC's reply into one for each command; see expectsReplies.

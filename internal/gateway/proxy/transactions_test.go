@@ -8,6 +8,24 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 )
 
+func batchReadIsSplitBySlot(_ *testing.T, _ *Proxy, c *conn) {
+	c.want("CLIENT SETINFO lib-name modern; MSET a 1 b 2; HSET h f v", "...; OK; 1")
+
+	c.exec("EXISTS a; EXISTS b; EXISTS none", "[1 1 0]")
+	c.exec("GET a; HGETALL h; PING; MGET b none a; EXISTS a b a; GET h; TTL b", "[1 [f v] PONG [2 nil 1] 3 -WRONGTYPE... -1]")
+	c.exec("GET a; SINTER a b", "-CROSSSLOT ...")
+
+	// Whoever watches or writes wants the reads to be of one instant.
+	c.exec("GET a; GETEX b PERSIST", "-CROSSSLOT ...")
+	c.exec("GET a; DEL b", "-CROSSSLOT ...")
+	c.want("WATCH a", "OK")
+	c.exec("GET a; GET b", "-CROSSSLOT ...")
+
+	c.want("CONFIG SET split-transactions off", "OK")
+	c.exec("GET a; GET b", "-CROSSSLOT ...")
+	c.want("CONFIG SET split-transactions on; MGET a b", "OK; [1 2]")
+}
+
 func anyTransactionIsSplitIfAsked(_ *testing.T, _ *Proxy, c *conn) {
 	c.want("CLIENT SETINFO lib-name modern; CONFIG SET split-transactions ALL; CONFIG GET split-*", "...; OK; [split-transactions all]")
 	defer c.want("CONFIG SET split-transactions on", "OK")

@@ -57,7 +57,7 @@ func proxyKeys(p *Proxy) []Key {
 		{Name: "replica-reads", Default: "off", Example: "on", Kind: toggle(&p.ReplicaReads),
 			Usage: "let the proxy read from a replica once the owner has been silent for 300ms; the answer can be up to 15s behind writes that go past this proxy"},
 		{Name: "split-transactions", Default: "on", Example: "all", Kind: toggleOr("all", &p.SplitTransactions),
-			Usage: "run a transaction across slots without WATCH as one for each slot: with on if it holds only unconditional writes, deletes and expiries, with all always; off answers CROSSSLOT, also to RENAME"},
+			Usage: "run a transaction across slots without WATCH as one for each slot: with on if it holds only reads, or only unconditional writes, deletes and expiries, with all always; off answers CROSSSLOT, also to RENAME"},
 		{Name: "on-message-gap", Default: "log", Example: "close", Kind: oneOf(&p.OnMessageGap, "log", "close"),
 			Usage: "what the proxy does when subscribers may have missed messages, as in a node's crash: log it, or also close them, so that they know"},
 		{Name: "pubsub-counts", Default: "own", Example: "all", Kind: oneOf(&p.PubSubCounts, "own", "all"),
