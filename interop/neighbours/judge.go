@@ -27,18 +27,21 @@ type trial struct {
 }
 
 // toRepeat returns the builds whose next runs could still refute a finding.
-func (t *trial) toRepeat(candidate build, releases []build) (due []build) {
-	for _, release := range releases {
+func (t *trial) toRepeat(o *options) (due []build) {
+	for _, release := range o.releases {
 		if len(t.lossesTo(release.name)) > 0 {
 			due = append(due, release)
 		}
 	}
-
-	if len(due) > 0 || (t.place.losesKeys() && t.difference() != "") {
-		due = append(due, candidate)
+	if t.place.losesKeys() && t.difference() != "" {
+		due = append(due, o.valkey)
 	}
 
-	return due
+	if len(due) == 0 {
+		return nil
+	}
+
+	return append(due, o.candidate)
 }
 
 // judge returns the faults of the new build, and its losses.
@@ -62,7 +65,8 @@ func (t *trial) judge(releases []build) (findings []string) {
 	return findings
 }
 
-// difference describes a confirmed answer that is not Valkey's. Where keys are evicted, it must differ in every run.
+// difference describes a confirmed answer that is not Valkey's. Either server may have evicted a key, if
+// the place is so. The answer must then differ in all runs of both.
 func (t *trial) difference() string {
 	runs := t.runs[t.candidate]
 	right := t.runs[t.valkey][0].answers
@@ -70,7 +74,9 @@ func (t *trial) difference() string {
 	for _, name := range slices.Sorted(maps.Keys(right)) {
 		differs := func(run *outcome) bool {
 			answer, served := run.answers[name]
-			return served && answer != right[name]
+			agrees := func(valkey *outcome) bool { return valkey.answers[name] == answer }
+
+			return served && !slices.ContainsFunc(t.runs[t.valkey], agrees)
 		}
 
 		first := slices.IndexFunc(runs, differs)

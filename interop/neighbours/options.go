@@ -60,7 +60,7 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 	case flags.NArg() > 0:
 		return nil, fmt.Errorf("%q is no flag", flags.Arg(0))
 	case len(o.releases) == 0:
-		return nil, errors.New("-releases must name at least one folder; make drill-neighbours builds them")
+		return nil, errors.New("-releases must name at least one folder; scripts/releases.sh builds them")
 	case o.candidate.files == "":
 		return nil, errors.New("-files must name a folder")
 	case o.count < 1:

@@ -38,7 +38,7 @@ func drawPlace(d dice) place {
 	p := place{
 		entrance: oneOf(d, singleNode, builtInProxy, separateProxy),
 		loops:    oneOf(d, 1, 8),
-		timeout:  oneOf(d, time.Second, 2500*time.Millisecond),
+		timeout:  oneOf(d, time.Second, time.Second, 2500*time.Millisecond),
 		protocol: oneOf(d, 2, 3),
 		tagged:   d.oneIn(3),
 		full:     d.oneIn(2),

@@ -36,7 +36,7 @@ func try(ctx context.Context, o *options, c drawnCase) (*trial, error) {
 			t.runs[b.name] = append(t.runs[b.name], result)
 		}
 
-		due = t.toRepeat(o.candidate, o.releases)
+		due = t.toRepeat(o)
 	}
 
 	t.findings = t.judge(o.releases)

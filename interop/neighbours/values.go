@@ -119,21 +119,28 @@ type slowReaders struct {
 	readers int
 	size    int
 	length  time.Duration // of one read
+	values  int           // 1, or one for each reader
 }
 
 func drawSlowReaders(d dice, p place) neighbour {
 	n := slowReaders{readers: d.between(1, 16), length: time.Duration(d.between(1000, 5000)) * time.Millisecond}
 	n.size = d.between(100_000, min(maxValueSize, p.carries()/n.readers))
+	n.values = oneOf(d, 1, n.readers)
 
 	return n
 }
 
 func (n slowReaders) String() string {
-	return fmt.Sprintf("%d clients take %v to read %d B", n.readers, n.length, n.size)
+	return fmt.Sprintf("%d clients take %v to read %d B; %d different values", n.readers, n.length, n.size, n.values)
 }
 
 func (n slowReaders) prepare(ctx context.Context, s *site) error {
-	return store(ctx, s.direct, []string{s.healthyKey("far", 0), s.healthyKey("near", 0)}, n.size)
+	keys := []string{s.healthyKey("near", 0)}
+	for number := range n.values {
+		keys = append(keys, s.healthyKey("far", number))
+	}
+
+	return store(ctx, s.direct, keys, n.size)
 }
 
 func (n slowReaders) work(ctx context.Context, s *site, o *outcome) {
@@ -150,8 +157,8 @@ func (n slowReaders) work(ctx context.Context, s *site, o *outcome) {
 	})
 	defer stop()
 
-	far := s.healthyKey("far", 0)
-	together(n.readers, func(int) {
+	together(n.readers, func(reader int) {
+		far := s.healthyKey("far", reader%n.values)
 		options := s.clientOptions()
 		options.Dialer = slowDialer(n.length / time.Duration(n.size))
 

@@ -1,4 +1,4 @@
-// Package machines is the test bed for real processes: ring-cache or Valkey on machines of equal size. A machine is a
+// Package machines owns the test bed for real processes: ring-cache or Valkey on machines of equal size. A machine is a
 // group of processes, so that one fault takes the same share from both products. The package starts them, has the list
 // of faults, and makes planned changes as each product's manual says.
 //
