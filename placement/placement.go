@@ -21,6 +21,9 @@ type Strategy interface {
 	// Place overwrites the whole table. It must be pure: the same nodes give the same
 	// table in every process. The nodes are sorted by ID, without duplicates. A node
 	// without a positive weight must get no slots.
+	//
+	// If it panics, the table for those nodes is that of Ring. Ring also decides the slots that
+	// it leaves without an owner, once all members are of release 0.3.0 or later.
 	Place(nodes []Node, t *Table)
 }
 
@@ -60,6 +63,5 @@ func Ring(nodes []Node, t *Table) {
 		candidates[i] = ring.Node{ID: n.ID, Weight: n.Weight}
 	}
 
-	standard, _ := ring.New(ring.NameRing, ring.Params{}) // the defaults are valid
-	standard.Place(candidates, (*ring.Table)(t))
+	ring.PlaceByDefault(candidates, (*ring.Table)(t))
 }

@@ -27,6 +27,7 @@ type Node struct {
 	HotKeys     HotKeys
 	Protect     Protect
 	Compress    Compress
+	OwnCode     OwnCode
 	Links       []Link // to other clusters
 	Refusals    []Refusal
 }
@@ -150,6 +151,13 @@ type Memory struct {
 	SmallQueuePercent int    // the share of new keys under s3fifo and priority
 	Classes           []Class
 	KeyClasses        []KeyClass
+}
+
+// OwnCode counts the faults of the eviction policy and the placement that a program has added.
+type OwnCode struct {
+	PolicyFaults    int64 // panics of the policy; CONFIG RESETSTAT resets them
+	PlacementFaults int64 // panics of the placement
+	FallbackSlots   int   // slots that follow the default ring now, because the placement has given them no owner
 }
 
 // Booking is the memory that a node holds for one purpose, such as "buffers" or "moves".

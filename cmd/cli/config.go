@@ -150,7 +150,7 @@ All faults are reported at once with line and column; the exit code is then 2.`,
 			if err != nil {
 				return err
 			}
-			for _, text := range append(c.Warnings(), c.CertificateWarnings()...) {
+			for _, text := range slices.Concat(c.Warnings(), c.CertificateWarnings(), setting.PlacementWarnings(c.Options.PlaceSlots, c.Options.Zone)) {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning: "+text)
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", args[0])

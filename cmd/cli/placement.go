@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +50,7 @@ bound and beside "hash modulo number of nodes". Equal options give equal figures
 			if err != nil {
 				return usage(fmt.Errorf("placement: %w", err))
 			}
-			o.Own = append(o.Own, setting.OwnPlacement(strategy))
+			o.Own = append(o.Own, &surveyed{Placement: setting.OwnPlacement(strategy)})
 		}
 		if err := o.Validate(); err != nil {
 			return err
@@ -61,9 +62,28 @@ bound and beside "hash modulo number of nodes". Equal options give equal figures
 		if err != nil {
 			return err
 		}
+		for _, own := range o.Own {
+			if warning := own.(*surveyed).warning.Load(); warning != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), *warning)
+			}
+		}
 		return output.print(cmd.OutOrStdout(), rows, func(w io.Writer) { placementTable(w, rows) })
 	}
 	return cmd
+}
+
+// surveyed is a program's own placement, whose panic must not end the survey.
+type surveyed struct {
+	ring.Placement
+	warning atomic.Pointer[string] // of the first panic
+}
+
+func (p *surveyed) Place(nodes []ring.Node, t *ring.Table) {
+	f := ring.PlaceGuarded(p.Placement, nodes, t, false)
+	if f.Panicked() && p.warning.Load() == nil {
+		p.warning.Store(new(fmt.Sprintf("warning: %s panics for some sets of nodes, whose figures are then those of the default ring; first for %d nodes: %s\n%s",
+			p.Name(), len(nodes), f.Panic, f.Stack)))
+	}
 }
 
 // survey runs the experiment on a goroutine of its own, so that a signal ends

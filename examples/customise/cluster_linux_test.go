@@ -30,7 +30,7 @@ const (
 
 func TestCustomProgram(t *testing.T) {
 	binarytest.NoCache()
-	binary := build(t)
+	binary := build(t, ".")
 
 	for name, test := range map[string]func(*testing.T, string){
 		"full cluster": testFullCluster,

@@ -48,10 +48,10 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// build compiles the example into a temporary folder.
-func build(t *testing.T) string {
+// build compiles a program into a temporary folder.
+func build(t *testing.T, dir string) string {
 	binary := filepath.Join(t.TempDir(), "customise")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 
@@ -157,8 +157,10 @@ func (s *site) awaitWhole() {
 }
 
 // client returns a new one, which knows the present members.
-func (s *site) client() *client.Client {
-	o := client.Options{Seeds: strings.Split(s.addrs(), ","), Password: password, Timeout: time.Minute, Near: client.NearOff}
+func (s *site) client() *client.Client { return s.clientOf(strings.Split(s.addrs(), ",")...) }
+
+func (s *site) clientOf(seeds ...string) *client.Client {
+	o := client.Options{Seeds: seeds, Password: password, Timeout: time.Minute, Near: client.NearOff}
 	c, err := client.Open(s.t.Context(), o)
 	must(s.t, err)
 	s.t.Cleanup(func() { _ = c.Close() })

@@ -3,8 +3,9 @@ package node
 import (
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/node/extension"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // A custom policy decides which of a node's own keys stay. It has no say over replicas: a full member drops those first,
@@ -14,8 +15,13 @@ import (
 const CustomPolicyNotice = "a custom eviction policy does not decide which keys keep their replicas, so a crash of a full node can lose " +
 	"its whole share of the keys that the policy keeps; name those keys in key-classes too"
 
-// warnOfCustomPolicy cannot know which keys the policy cares for. It takes any class but the profile's as the answer.
-func (n *Node) warnOfCustomPolicy() {
+// warnOfOwnCode logs at the start what may go wrong with the program's placement and policy. It cannot know
+// which keys the policy cares for, and takes any class but the profile's as the answer.
+func (n *Node) warnOfOwnCode() {
+	for _, text := range setting.PlacementWarnings(n.o.PlaceSlots, n.o.Zone) {
+		n.log.Warn(text)
+	}
+
 	stated := func(c keyclass.Class) bool { return c.Yielding == 0 }
 	if n.o.Eviction != nil && n.o.Replicas > 0 && !slices.ContainsFunc(n.o.Engine.KeyClasses, stated) {
 		n.log.Warn(CustomPolicyNotice, "policy", n.eng.CustomPolicy())
@@ -27,9 +33,12 @@ func (n *Node) customNames() (policy, placement string) {
 	if n.eng.Policy() == n.eng.CustomPolicy() {
 		policy = n.eng.CustomPolicy()
 	}
-	if !slices.Contains(ring.Names(), n.place.Name()) {
-		placement = n.place.Name()
-	}
 
-	return policy, placement
+	return policy, n.placer.OwnName()
+}
+
+func (n wiring) newFaultReporter() *extension.Reporter {
+	return extension.NewReporter(extension.Options{
+		Placer: n.placer, View: n.View, PolicyPanics: n.eng.PolicyPanics, PolicyName: n.eng.CustomPolicy(), Now: n.clock.Millis, Logger: n.log,
+	})
 }

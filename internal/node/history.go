@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/extension"
 	"github.com/ringcache/ringcache/internal/node/hotspot"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/service"
@@ -30,14 +31,14 @@ type historian struct {
 	members *peer.Members
 }
 
-func (n wiring) openHistory() service.Service {
+func (n wiring) openHistory(faults *extension.Reporter) service.Service {
 	h := historian{n.Node, n.asker}
 	self := n.self.get()
 	n.collector = collector.New(n.ctx, collector.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: h.memberLister(), Sample: h.sampler(), Changes: n.control.OwnChanges, Record: n.Record, SparedBound: n.sparedBound,
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
 		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
-		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login})
+		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login, OwnCode: faults.Faults})
 
 	return h
 }

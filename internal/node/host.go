@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/stats"
 )
@@ -41,7 +42,7 @@ func (n wiring) openControl() service.Service {
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}
-	o.Recorder, o.Placement, o.Snapshots = n.Recorder, n.place, h.snapshots
+	o.Recorder, o.Snapshots = n.Recorder, h.snapshots
 	o.Summarize, o.MaxValue = h.summarize, n.valueLimit()
 	o.Features = n.Features
 	o.Databases = n.o.Databases
@@ -86,7 +87,7 @@ func (n host) State() control.State {
 }
 
 func (n host) Place(members []topology.Member) (*topology.View, error) {
-	return topology.NewView(n.o.params(), n.place, members, n.control.Pins(members))
+	return n.placer.View(members, n.control.Pins(members), n.Features().Has(feature.FilledSlots))
 }
 
 func (n host) Rebuild(wait bool) {

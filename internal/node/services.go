@@ -16,6 +16,7 @@ import (
 func (n *Node) openServices() {
 	w := newWiring(n)
 	add := n.services.Add
+	faults := w.newFaultReporter()
 
 	add(w)
 	add(service.Func(func(r *service.Registry) { r.Command(n.shutdownCommand, command.Shutdown) }))
@@ -27,14 +28,15 @@ func (n *Node) openServices() {
 	add(&n.losses)
 	add(&n.refusedValues)
 	add(&sparedCost{n: n})
+	add(faults)
 	add(&n.groups)
 	add(&n.inPlace)
 	add(&n.former)
 	add(&n.messageRelay)
 	add(w.openScripts())
 	add(w.openIntrospect())
-	add(w.openControl()) // adds to the figures of handovers
-	add(w.openHistory()) // leaves after the links and the copies, with their last events
+	add(w.openControl())       // adds to the figures of handovers
+	add(w.openHistory(faults)) // leaves after the links and the copies, with their last events
 	add(w.openTwins())
 	add(&n.copies)      // leaves before the links do, which end all serving
 	add(w.openPurges()) // stops before the copies, which it waits for

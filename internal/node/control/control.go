@@ -29,7 +29,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -94,7 +93,6 @@ type Options struct {
 	Summarize func(*controlapi.Status) // adds what the cluster report of the cluster knows
 	Features  func() *feature.Cluster  // what the members can do
 	Recorder  Recorder
-	Placement ring.Placement // nil: the one that the View names
 
 	// Absent is the node's record of absent members.
 	Absent *absence.Record

@@ -164,6 +164,6 @@ func (s *Service) propose(v *topology.View, args []string) (*controlapi.Proposal
 			pins = append(pins, ring.Pin{Slot: slot, Node: id})
 		}
 	}
-	next, err := topology.NewView(v.Params(), s.o.Placement, v.Members(), pins)
+	next, err := topology.NewView(v.Params(), v.Placement(), v.Members(), pins)
 	return controlapi.Between(strings.ToLower(strings.Join(args, " ")), v, next), err
 }

@@ -63,13 +63,15 @@ func checkPlacement(name string, p ring.Placement) error {
 	}
 	nodes := []ring.Node{}
 	for i := range 3 {
-		nodes = append(nodes, ring.Node{ID: strings.Repeat(fmt.Sprint(i+1), 40), Weight: 1})
+		nodes = append(nodes, ring.Node{ID: trialID(i), Weight: 1})
 		var first, again ring.Table
-		p.Place(nodes, &first)
+		if ring.Try(p, nodes, &first).Panicked() {
+			continue // see PlacementWarnings
+		}
 		for s := range again {
 			again[s] = uint16(s) // what Place leaves alone shows
 		}
-		p.Place(nodes, &again)
+		ring.Try(p, nodes, &again)
 		for s, owner := range first {
 			switch {
 			case owner != again[s]:

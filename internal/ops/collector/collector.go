@@ -44,6 +44,8 @@ type Options struct {
 	SparedBound       func() int64 // see diagnose.Status; may be nil
 	// CustomNames returns those of the node's eviction policy and placement, or "" for a built-in one. It may be nil.
 	CustomNames func() (policy, placement string)
+	// OwnCode returns the faults of those two. It may be nil.
+	OwnCode func() diagnose.OwnCode
 	// ExpectedMembers returns the fields of diagnose.Expected. It may be nil.
 	ExpectedMembers func() (members int, sinceMS int64)
 	// Login returns the value of diagnose.Status.Login. It may be nil.

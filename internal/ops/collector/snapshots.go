@@ -66,6 +66,9 @@ func (s *Service) status() diagnose.Status {
 	if s.o.CustomNames != nil {
 		st.Policy, st.Placement = s.o.CustomNames()
 	}
+	if s.o.OwnCode != nil {
+		st.OwnCode = s.o.OwnCode()
+	}
 	if s.o.Login != nil {
 		st.Login = s.o.Login()
 	}

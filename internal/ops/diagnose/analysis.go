@@ -131,6 +131,8 @@ type Status struct {
 	// Both are empty unless they are the program's own.
 	Policy    string `json:"policy,omitempty"`
 	Placement string `json:"placement,omitempty"`
+	// OwnCode is what is wrong with them. It is missing up to release 0.2.0.
+	OwnCode OwnCode `json:"own_code,omitzero"`
 
 	// Both are missing up to release 31a23990.
 	Replicas      *int    `json:"replicas,omitempty"`

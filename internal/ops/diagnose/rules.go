@@ -60,6 +60,8 @@ var rules = []rule{
 	{name: "unusual", cluster: unusualCurves},
 	{name: "fading", cluster: slotsFade},
 	{name: "keys_lost", cluster: keysLost},
+	{name: "placement", cluster: placementFails}, // these two last until the code is mended, and must hide no other
+	{name: "policy", member: policyPanics},
 	{name: stoppedRule, member: stopped, gone: true},
 	{name: tooFewRule, cluster: tooFew},
 	{name: unsupportedRule, cluster: unsupported},

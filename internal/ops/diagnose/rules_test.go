@@ -32,6 +32,13 @@ func set(figures h.Values, events ...event.Event) func(*cluster) {
 	}
 }
 
+// misplace lets the victim report a fault of its placement.
+func misplace(kind string) func(*cluster) {
+	return func(c *cluster) {
+		c.SetStatus(source(victim), Status{Placement: "mine", OwnCode: OwnCode{Placement: kind, PlacementSinceMS: c.AtMS + offsets[victim]}})
+	}
+}
+
 var scenarios = []struct {
 	rule, addr, cause, first string
 	happen                   func(*cluster)
@@ -126,6 +133,13 @@ var scenarios = []struct {
 	{"no_password", victim, "", "", func(c *cluster) {
 		c.differ(Status{Login: LoginNeeded}, Status{Login: LoginOpen, StartedMS: c.AtMS + offsets[victim]})
 	}},
+	{"policy", victim, "panic", "", func(c *cluster) {
+		c.SetStatus(source(victim), Status{OwnCode: OwnCode{PolicyPanicsSinceMS: c.AtMS + offsets[victim]}})
+	}},
+	{"placement", "", PlacementPanics, "", misplace(PlacementPanics)},
+	{"placement", "", PlacementPanicsForReplicas, "", misplace(PlacementPanicsForReplicas)},
+	{"placement", "", PlacementUnowned, "", misplace(PlacementUnowned)},
+	{"placement", "", PlacementFilled, "", misplace(PlacementFilled)},
 	{"too_few", "", "", "", func(c *cluster) {
 		c.Expected = Expected{Members: 5, SinceMS: c.AtMS}
 		c.run(70, nil)

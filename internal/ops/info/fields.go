@@ -241,6 +241,8 @@ func activity(s *stats.Node) []Field {
 		field("ringcache_keys_with_ttl", s.Keys.WithTTL),
 		counter("evicted_keys", s.Keys.Evicted).exporter("redis_evicted_keys_total").
 			metric("ringcache_evicted_keys_total", "Keys that left because memory was needed."),
+		counter("ringcache_policy_faults", s.OwnCode.PolicyFaults).
+			metric("ringcache_policy_faults_total", "Panics of the program's own eviction policy."),
 		counter("evicted_clients", 0).exporter("redis_evicted_clients_total"),
 		counter("total_eviction_exceeded_time", 0).exporter("redis_eviction_exceeded_time_ms_total"),
 		field("current_eviction_exceeded_time", 0).exporter("redis_current_eviction_exceeded_time_ms"),
@@ -445,6 +447,10 @@ func condition(s *stats.Node) []Field {
 		counter("ringcache_members_lost", m.MembersLost).metric("ringcache_members_lost_total", "Nodes that this node has declared dead."),
 		field("ringcache_latency_p99_usec", decimal{Micros(m.P99), 3}).times(1e-6).
 			metric("ringcache_latency_p99_seconds", "99th percentile of the time that commands took, in the worst of the last ten seconds."),
+		counter("ringcache_placement_faults", s.OwnCode.PlacementFaults).
+			metric("ringcache_placement_faults_total", "Panics of the program's own placement."),
+		field("ringcache_placement_fallback_slots", s.OwnCode.FallbackSlots).
+			metric("ringcache_placement_fallback_slots", "Slots that follow the default ring, because the program's own placement gives them no owner."),
 	}
 }
 

@@ -76,8 +76,11 @@ const (
 	// OfferedDeadlines gives a copy the time to live of an offer, if only that differs, and does not ask for its value.
 	OfferedDeadlines = Renewals
 
+	// FilledSlots places by the default ring the slots that a program's own placement leaves without an owner.
+	FilledSlots Level = 8
+
 	// Current is the level of this build.
-	Current = Renewals
+	Current = FilledSlots
 )
 
 // Has reports whether a node of this level has a feature.

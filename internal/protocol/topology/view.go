@@ -188,6 +188,9 @@ func (v *View) Epoch() Epoch { return v.epoch }
 // Params returns the ring parameters with their defaults filled in.
 func (v *View) Params() Params { return v.params }
 
+// Placement returns the one that has placed the slots.
+func (v *View) Placement() ring.Placement { return v.place }
+
 // Pins returns the pins sorted by slot. The caller must not modify them.
 func (v *View) Pins() []ring.Pin { return v.pins }
 

@@ -235,13 +235,13 @@ func (e *Engine) CustomPolicy() string {
 	return e.customName
 }
 
-// FirstPolicyPanic returns the first panic of Options.Custom, or nil. Stats has their number.
-func (e *Engine) FirstPolicyPanic() (first *PolicyPanic) {
-	if e.CustomPolicy() != "" {
-		_, first = e.classes.custom.Panics()
+// PolicyPanics returns how often Options.Custom has panicked, and the first time or nil. It takes no lock.
+func (e *Engine) PolicyPanics() (count int64, first *PolicyPanic) {
+	if e.CustomPolicy() == "" {
+		return 0, nil
 	}
 
-	return first
+	return e.classes.custom.Panics()
 }
 
 // Evicts reports whether the policy evicts any key.

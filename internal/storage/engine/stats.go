@@ -106,9 +106,7 @@ func (e *Engine) Stats() Stats {
 	r.ArenaBytes, r.OutsideBytes = e.used.Load(), e.outside.Load()
 	r.SlackBytes = max(0, e.arena.Touched()-r.ArenaBytes)
 	r.SmallShare, r.Classes = int(e.returns.SmallShare()), e.classStats()
-	if t := e.classes; t != nil && t.custom != nil {
-		r.PolicyFaults, _ = t.custom.Panics()
-	}
+	r.PolicyFaults, _ = e.PolicyPanics()
 	if limit := e.limit.Load(); limit != unlimited {
 		r.MaxBytes = limit
 	}

@@ -44,6 +44,7 @@ func Draw(seed uint64) Script {
 		d.addSlowness(seed)
 		d.addClass(seed)
 		d.addForgetting(seed)
+		d.addPlacement(seed)
 		return d.script
 	}
 
@@ -92,6 +93,7 @@ func Draw(seed uint64) Script {
 	d.addSlowness(seed)
 	d.addClass(seed)
 	d.addLua(seed)
+	d.addPlacement(seed)
 	return d.script
 }
 

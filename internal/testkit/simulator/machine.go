@@ -69,6 +69,7 @@ func (w *world) setUp(a Act) bool {
 	w.keep = mode == "keep"
 	w.rebuild = a.Options["rebuild"]
 	w.classes = a.Options["classes"] == "yes"
+	w.choosePlacement(a)
 
 	w.takeover = a.Options["takeover"]
 	if w.takeover != "" && w.takeover != "quick" && w.takeover != "mixed" {

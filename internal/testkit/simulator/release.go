@@ -19,6 +19,7 @@ func (w *world) newerOptions(o *node.Options, m *machine) {
 		o.KeyClasses = []string{"checked high * quota=12%", "cold high cold:* quota=3%"}
 	}
 	w.awaitMembers(o)
+	w.placeFaultily(o, m)
 	if w.takesOverQuickly(m) {
 		o.TakeoverAfter = takeoverAfter
 		o.SteadyAfter = steadyAfter

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
+	"github.com/ringcache/ringcache/internal/testkit/faulty"
 	"github.com/ringcache/ringcache/internal/testkit/memnet"
 )
 
@@ -64,25 +65,26 @@ type world struct {
 	told          bool      // their rule has when=outage
 	declaredUntil time.Time // then no node may serve them after this
 
-	mu       sync.Mutex
-	sites    []*site
-	machines map[string]*machine
-	replicas int
-	keep     bool   // after-crash
-	rebuild  string // replica-rebuild
-	takeover string // see takesOverQuickly
-	classes  bool   // all keys have a class, and only the cold ones exceed their quota
-	awaits   bool   // await-members, which the first reboot turns on
-	compress string // when nodes compress; "": never
-	warmRate int
-	linkable bool // the nodes have a link secret
-	faults   faults
-	keys     []*key
-	opened   uint64 // processes so far; each seeds its engine with its number
-	versions int    // values that were made
-	kin      kinship
-	link     linkHistory
-	result   Result
+	mu        sync.Mutex
+	sites     []*site
+	machines  map[string]*machine
+	replicas  int
+	keep      bool   // after-crash
+	rebuild   string // replica-rebuild
+	takeover  string // see takesOverQuickly
+	classes   bool   // all keys have a class, and only the cold ones exceed their quota
+	awaits    bool   // await-members, which the first reboot turns on
+	compress  string // when nodes compress; "": never
+	warmRate  int
+	placement faulty.Placement // "": the default
+	linkable  bool             // the nodes have a link secret
+	faults    faults
+	keys      []*key
+	opened    uint64 // processes so far; each seeds its engine with its number
+	versions  int    // values that were made
+	kin       kinship
+	link      linkHistory
+	result    Result
 }
 
 // Run plays a script, and then checks the whole with everything healed and started. trace may be nil.
