@@ -25,7 +25,7 @@ var releaseRevision string
 
 // buildVersion is what make dist or the Go tool wrote into the binary.
 func buildVersion() versionInfo {
-	v := versionInfo{Version: buildinfo.Version(ringcache.Version()), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	v := versionInfo{Version: buildinfo.ProgramVersion(ringcache.Version()), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if releaseRevision != "" {
 		v.Revision = releaseRevision
 		return v

@@ -1,5 +1,5 @@
 // Package buildinfo owns the name of the running build, so that the command line and a node, also
-// an embedded one, give the same. It never reads a file, and is safe for concurrent use.
+// an embedded one, give the same for ring-cache itself. It never reads a file, and is safe for concurrent use.
 package buildinfo
 
 import (
@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"runtime/debug"
 	"strconv"
+	"strings"
 )
 
 const modulePath = "github.com/ringcache/ringcache"
@@ -30,6 +31,53 @@ func Version(release string) string {
 	}
 
 	return buildName(release, "")
+}
+
+// ProgramVersion is Version for the whole command. If a module of the user's has built that, its revision
+// follows, as in "v1.2.3+custom.1a2b3c4". Else nobody could tell which nodes run the user's latest code.
+func ProgramVersion(release string) string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return Version(release)
+	}
+
+	return withOwnRevision(Version(release), info)
+}
+
+// withOwnRevision adds build metadata, which Semantic Versioning ignores when it compares versions.
+func withOwnRevision(version string, info *debug.BuildInfo) string {
+	if info.Main.Path == modulePath || info.Main.Path == "" {
+		return version
+	}
+
+	separator := "+"
+	if strings.Contains(version, "+") {
+		separator = "."
+	}
+
+	return version + separator + strings.Join(append([]string{"custom"}, ownRevision(info)...), ".")
+}
+
+// ownRevision returns the commit of the main module and "dirty" if the tree had changes. After go install
+// of a published module there is only its version, and outside a repository nothing.
+func ownRevision(info *debug.BuildInfo) (parts []string) {
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+
+	commit := settings["vcs.revision"]
+	switch {
+	case commit != "":
+		parts = append(parts, commit[:min(len(commit), 7)])
+	case strings.HasPrefix(info.Main.Version, "v"):
+		parts = strings.Split(info.Main.Version, "+")
+	}
+	if settings["vcs.modified"] == "true" {
+		parts = append(parts, "dirty")
+	}
+
+	return parts
 }
 
 // buildName names a build of the sources of a release, given the module version that the Go tool

@@ -55,7 +55,7 @@ func placementFinding(s *draft, m *member, kind string) *Finding {
 	case PlacementPanics:
 		f.Title = say("The placement {0} panics, so all slots follow the default ring", "放置规则 {0} 发生 panic，所有槽改由默认哈希环放置", name)
 		f.because(kind, say(
-			"All keys are served, but not where the rule wants them. They move back by themselves once it works for the members, as when a zone returns.",
+			"All keys are served, but not where the placement wants them. They move back by themselves once it works for the members, as when a zone returns.",
 			"所有键仍可访问，但不在规则指定的位置。一旦规则对当前成员恢复正常（例如某个可用区恢复），它们会自动迁回。"))
 	case PlacementPanicsForReplicas:
 		f.Title = say("The placement {0} panics without one of the members, so some replicas follow the default ring",
@@ -68,20 +68,20 @@ func placementFinding(s *draft, m *member, kind string) *Finding {
 		f.because(kind, say(
 			"The default ring takes such slots only once all members are of release 0.3.0 or later.",
 			"只有所有成员均为 0.3.0 或更高版本后，默认哈希环才会接管这些槽。"))
-		firstStep = Step{say("Upgrade the older members, or start a node that the rule needs.", "升级旧版本的成员，或启动规则所需的节点。"), s.ringcache("cluster nodes")}
+		firstStep = Step{say("Upgrade the older members, or start a node that the placement needs.", "升级旧版本的成员，或启动规则所需的节点。"), s.ringcache("cluster nodes")}
 	default:
 		f.Level = Warning
 		f.Title = say("The placement {0} leaves slots without an owner, so those follow the default ring", "放置规则 {0} 使部分槽没有所属节点，这些槽改由默认哈希环放置", name)
 		f.because(kind, say(
-			"Their keys are served. They move by themselves once the rule gives them an owner, as when a zone returns.",
+			"Their keys are served. They move by themselves once the placement gives them an owner, as when a zone returns.",
 			"这些槽中的键仍可访问。一旦规则为其指定所属节点（例如某个可用区恢复），它们会自动迁移。"))
-		firstStep = Step{say("Check whether a node is missing that the rule needs.", "检查是否缺少规则所需的节点。"), s.ringcache("cluster nodes")}
+		firstStep = Step{say("Check whether a node is missing that the placement needs.", "检查是否缺少规则所需的节点。"), s.ringcache("cluster nodes")}
 	}
 
 	f.Steps = append(f.Steps, firstStep)
 
 	return f.step(say(
-		"Mend the rule, and give it a new name. All nodes must stop for that change.",
+		"Mend the placement, and give it a new name. All nodes must stop for that change.",
 		"修复规则并为其取一个新名称。此变更需要停止所有节点。"), "")
 }
 
