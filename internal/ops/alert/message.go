@@ -48,7 +48,7 @@ func newMessage(p *diagnose.ClusterReport, lang string) message {
 	for _, d := range f.Details {
 		m.Details = append(m.Details, d.In(lang))
 	}
-	if p.First != "" {
+	if p.Order.EN != "" {
 		m.Details = append(m.Details, p.Order.In(lang))
 	}
 	for _, s := range f.Steps {

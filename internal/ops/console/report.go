@@ -120,7 +120,7 @@ func (p *clusterReport) compact() any {
 func (p *clusterReport) shorten() {
 	rank := func(m diagnose.Member) int {
 		switch {
-		case m.Health == diagnose.Left:
+		case m.Bygone():
 			return 2
 		case m.Health == "alive" && m.State == "active" && len(m.Unlike) == 0:
 			return 1

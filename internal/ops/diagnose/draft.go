@@ -96,6 +96,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s.Members = make([]Member, len(s.all))
 	for i, m := range s.all {
 		s.Members[i] = m.Member
+		s.Members[i].Dismissed = m.Health == Out && !s.missing(m)
 	}
 	a.tidy(s.AtMS)
 	return s.ClusterReport

@@ -144,6 +144,8 @@ func (e *sighting) byPerson() bool { return e.User != "" && e.Kind != "login" }
 const (
 	maxSummaries = 16
 	quietFor     = 3 // seconds without a moving slot or key end a change
+	// firstSlotsWithin is how long after its join a member may get its first slots for that reason.
+	firstSlotsWithin = 2 * minute
 )
 
 var changeNames = map[string]Words{
@@ -200,6 +202,9 @@ func (s *draft) summaries() []ChangeSummary {
 				r.EndedMS = s.AtMS
 			}
 		}
+		if kind == "join" && !s.awaitFirstSlots(&r) {
+			continue
+		}
 		limit := s.AtMS/second + 1
 		if n := len(out); n > 0 && out[n-1].BeganMS/second > r.EndedMS/second {
 			limit = out[n-1].BeganMS / second
@@ -208,6 +213,39 @@ func (s *draft) summaries() []ChangeSummary {
 		out = append(out, r)
 	}
 	return out
+}
+
+// awaitFirstSlots lets a join last until its member serves slots. A node calls itself active before the others
+// have agreed, which can take long on a busy machine. It returns false if nothing can be said of the join: only the
+// member's own rows have its slots and keys, and without them all figures would read as 0.
+func (s *draft) awaitFirstSlots(r *ChangeSummary) bool {
+	m := s.a.members[r.Node]
+	if m == nil || m.SeenMS <= r.BeganMS {
+		return false
+	}
+	if m.Weight == 0 && m.present {
+		return true
+	}
+
+	until := min(s.AtMS, r.EndedMS+firstSlotsWithin)
+	for _, e := range s.events {
+		if e.AtMS > r.EndedMS && e.Node == r.Node && e.closes() {
+			until = min(until, e.AtMS)
+		}
+	}
+
+	for row := range m.track.Rows(r.BeganMS, until) {
+		if row.V[history.Slots] > 0 {
+			r.EndedMS = max(r.EndedMS, row.End()-second)
+			return true
+		}
+	}
+
+	if until == s.AtMS {
+		r.EndedMS = s.AtMS // it is still under way
+	}
+
+	return true
 }
 
 // sumOver adds up a counter in the member's rows around two times.

@@ -131,10 +131,16 @@ type Member struct {
 	UptimeS  int64  `json:"uptime_s,omitempty"` // of its process, if it has told and still answers
 	Answered bool   `json:"-"`                  // the latest question for its rows
 
+	// Dismissed says of one that is out that nobody awaits it: it is forgotten, or another has taken its place.
+	Dismissed bool `json:"dismissed,omitempty"`
+
 	// See Status for these.
 	Policy    string `json:"policy,omitempty"`
 	Placement string `json:"placement,omitempty"`
 }
+
+// Bygone reports whether it is gone, and nobody has to do anything about that. Lists show such members last.
+func (m *Member) Bygone() bool { return m.Health == Left || m.Dismissed }
 
 // Figures are those of the latest row. Counts are per second. In a total, times and pressures
 // are the worst of any member, and the machine's memory is left out.

@@ -188,9 +188,8 @@ func (s *draft) order(node Moment) {
 	case s.before(node, load), nextSecond, s.TopFinding.Cause == "flush" && s.database.series == history.Misses && s.database.near(node.AtMS, second):
 		s.First, s.Order = "node", say("The node's trouble came first; the database's load followed.", "先是节点出现问题，随后数据库负载上升。")
 	case s.before(load, node) && s.followsTraffic(s.database, node.AtMS):
+		// The database is not to blame. But traffic goes up and down all day, so no sentence hints that it is.
 		s.First = "traffic"
-		s.Order = say("The traffic grew {0} before the node's trouble. The database's load only kept pace with it.",
-			"流量先增长，{0}后节点才出现问题；数据库负载只是随流量同比上升。", duration(node.AtMS-load.AtMS))
 	case s.before(load, node):
 		s.First, s.Order = "database", say("The database's load rose first, {0} before the node's trouble.", "数据库负载先上升，{0}后节点才出现问题。", duration(node.AtMS-load.AtMS))
 	default:

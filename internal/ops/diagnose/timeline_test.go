@@ -29,8 +29,12 @@ func TestDatabaseWasBlamedWhenOnlyTheTrafficGrew(t *testing.T) {
 		c.run(11, func(v *h.Values) { v[h.Misses] = max(v[h.Misses], test.victimMisses) })
 		c.kill(event.CauseRefused)
 
-		if p := c.ClusterReport(c.State); p.TopFinding.Rule != "out" || p.First != test.first {
+		p := c.ClusterReport(c.State)
+		if p.TopFinding.Rule != "out" || p.First != test.first {
 			t.Errorf("%s: %s, first %q: %s", name, p.TopFinding.Rule, p.First, p.Order.EN)
+		}
+		if test.first == "traffic" && p.Order != (Words{}) {
+			t.Errorf("%s: want no sentence that links the traffic to a crash, got %q", name, p.Order.EN)
 		}
 	}
 }

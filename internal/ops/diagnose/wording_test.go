@@ -73,3 +73,47 @@ func TestUptimeIsCorrectedForTheMembersClock(t *testing.T) {
 		t.Errorf("%d s and %d s", m[0].UptimeS, m[1].UptimeS)
 	}
 }
+
+func TestAJoinLastsUntilItsNodeServesSlots(t *testing.T) {
+	c := newCluster(1)
+	c.Members[1].Weight = 1
+	withoutSlots := func(v *h.Values) { v[h.Slots] = 0 }
+	c.record(event.New(event.Joined, "active"))
+
+	c.run(8, withoutSlots)
+	if r := c.ClusterReport(c.State).Summaries[0]; r.EndedMS != 0 {
+		t.Errorf("want a join that is under way while the others have not agreed, got %s", r.Text.EN)
+	}
+
+	c.run(2, func(v *h.Values) { v[h.MovedKeys] = 500 })
+	c.run(10, nil)
+	if r := c.ClusterReport(c.State).Summaries[0]; r.Slots != 4096 || r.Keys != 1000 || r.EndedMS == 0 {
+		t.Errorf("want a finished join of 4,096 slots and 1,000 keys, got %s", r.Text.EN)
+	}
+}
+
+func TestAJoinIsNotSummedUpWithoutTheRowsOfItsNode(t *testing.T) {
+	c := newCluster(1)
+	c.Members[1].Health = Silent
+	c.record(event.New(event.Joined, "active"))
+	c.run(10, nil)
+
+	if all := c.ClusterReport(c.State).Summaries; len(all) > 0 {
+		t.Errorf("want no summary, got %s", all[0].Text.EN)
+	}
+}
+
+func TestADeadNodeIsDismissedOnceItIsForgotten(t *testing.T) {
+	c := newCluster(1)
+	c.run(20, nil)
+	c.kill(event.CauseRefused)
+	if m := c.ClusterReport(c.State).Members[1]; m.Health != Out || m.Dismissed {
+		t.Errorf("want it out and awaited, got %+v", m)
+	}
+
+	c.run(1, nil)
+	c.record(event.New(event.Forgotten).By("chen"))
+	if m := c.ClusterReport(c.State).Members[1]; m.Health != Out || !m.Dismissed {
+		t.Errorf("want it out and dismissed, got %+v", m)
+	}
+}

@@ -61,7 +61,7 @@ func Sorts() []string {
 // condition is a member's state in a word. The lower the rank, the sooner it needs a look.
 func condition(m *diagnose.Member) (word string, rank int, st style) {
 	switch {
-	case m.Health == diagnose.Left:
+	case m.Bygone():
 		return m.Health, 4, dim
 	case m.Health != "alive":
 		return m.Health, 0, red

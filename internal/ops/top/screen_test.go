@@ -130,3 +130,10 @@ func TestFormats(t *testing.T) {
 		t.Errorf("got %swant %s", got, want)
 	}
 }
+
+func TestADismissedNodeIsListedBelowTheLiveOnes(t *testing.T) {
+	snapshot := incident(-1, 5, -1)
+	snapshot.Members[0].Dismissed = true
+
+	expect(t, showing(snapshot), start, `n2 +out.*n1 +ok.*n0 +out`)
+}

@@ -24,3 +24,16 @@ func TestAClassAtItsQuotaIsShown(t *testing.T) {
 	b.click(`nav a[href^="#/now"]`)
 	b.shows("main", "键类别 logins")
 }
+
+func TestAClassThatMatchesNoKeyIsShownWithAWarning(t *testing.T) {
+	c := startCluster(t, 1, "--key-classes", "logins high session:*")
+	c.send("SET", "sess:1", "v")
+
+	b := openTab(t)
+	b.do(chromedp.Navigate(c.url + "#/nodes"))
+	b.shows("#classes", "logins matches no key")
+	b.do(chromedp.WaitVisible("#classes .sign.warning"))
+
+	c.send("SET", "session:1", "v")
+	b.do(chromedp.WaitVisible("#classes .sign.ok"))
+}

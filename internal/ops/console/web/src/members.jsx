@@ -4,6 +4,8 @@ import { href } from './route.js'
 import { bandwidth, count, duration, micros, percent, t, term, when } from './text.js'
 
 export const gone = m => !m.state
+// bygone is a member that is gone, and that nobody has to do anything about.
+export const bygone = m => m.health == 'left' || m.dismissed
 export const conspicuous = m => m.health != 'alive' || m.state != 'active' || m.old || m.unlike?.length > 0
 export const fullness = f => f.memory / f.memory_limit || 0
 

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { useData } from './api.js'
 import { PlanFacts } from './change.jsx'
 import { ByCommand } from './commands.jsx'
-import { fullness, gone, Members, State, uptime } from './members.jsx'
+import { bygone, fullness, gone, Members, State, uptime } from './members.jsx'
 import { Totals } from './now.jsx'
 import { Act, Card, Empty, Events, Facts, Filter, Key, Meter, Pending, Table, usePage } from './parts.jsx'
 import { History } from './past.jsx'
@@ -100,7 +100,7 @@ function Versions({ members }) {
 function All() {
   const { picture } = usePage()
   const [filter, setFilter] = useState('')
-  const rank = m => (m.health == 'left' ? 2 : m.health != 'alive' || (m.unlike && picture.members.length > 25) ? 0 : 1)
+  const rank = m => (bygone(m) ? 2 : m.health != 'alive' || (m.unlike && picture.members.length > 25) ? 0 : 1)
   const members = picture.members.filter(m => `${m.addr} ${m.zone ?? ''}`.toLowerCase().includes(filter) || m.id.startsWith(filter))
   return (
     <>
