@@ -114,7 +114,7 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	}
 	if probe {
 		var wg sync.WaitGroup
-		wg.Go(func() { f.SeedsGone = n.goneSeeds() }) // ends within ProbeWait
+		wg.Go(func() { n.probeSeeds(f) }) // ends within ProbeWait
 		f.Unreached = n.conns.Unreached(control.ProbeWait)
 		wg.Wait()
 	}

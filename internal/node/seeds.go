@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -29,10 +30,13 @@ func (n *Node) joinAt(ctx context.Context, addrs []string) bool {
 	return true
 }
 
-// goneSeeds lists the configured seeds at which no member answers.
-func (n *Node) goneSeeds() []string {
+// probeSeeds fills in the configured seeds at which no member answers, and what is known of the reason.
+func (n *Node) probeSeeds(f *controlapi.Figures) {
 	if n.membership() == nil {
-		return nil
+		return
+	}
+	if why := n.contact.waitsFor.Load(); why != nil {
+		f.JoinFailure = *why
 	}
 
 	ctx, cancel := context.WithTimeout(n.ctx, control.ProbeWait)
@@ -40,6 +44,7 @@ func (n *Node) goneSeeds() []string {
 
 	v := n.View()
 	gone := make([]string, len(n.o.Seeds))
+	apart := make([]string, len(n.o.Seeds))
 	var wg sync.WaitGroup
 	for i, seed := range n.o.Seeds {
 		if slices.ContainsFunc(v.Members(), func(m topology.Member) bool { return m.Addr() == seed }) {
@@ -49,12 +54,19 @@ func (n *Node) goneSeeds() []string {
 		// It may be another name of a member.
 		wg.Go(func() { // ends with ctx
 			id, _, _ := n.conns.AskOnce(ctx, seed, "RC.PING")
-			if _, member := v.Index(id); !member {
-				gone[i] = seed
+			if _, member := v.Index(id); member {
+				return
+			}
+
+			gone[i] = seed
+			if !id.IsZero() {
+				apart[i] = seed
 			}
 		})
 	}
 	wg.Wait()
 
-	return slices.DeleteFunc(gone, func(seed string) bool { return seed == "" })
+	empty := func(seed string) bool { return seed == "" }
+	f.SeedsGone = slices.DeleteFunc(gone, empty)
+	f.SeedsApart = slices.DeleteFunc(apart, empty)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
@@ -114,8 +115,10 @@ func (n *Node) join(ctx context.Context) error {
 	if n.joinInherited(ctx) {
 		return nil
 	}
+	defer n.contact.waitsFor.Store(nil)
+	onWait := func(why string) { n.contact.waitsFor.Store(&why) }
 	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.askSeeds, Former: n.former.join,
-		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log}.Run(ctx)
+		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log, OnWait: onWait}.Run(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot join cluster %q: %w", n.o.ClusterName, err)
 	}
@@ -139,6 +142,8 @@ type contacts struct {
 	mu      sync.Mutex
 	running bool
 	last    time.Time
+
+	waitsFor atomic.Pointer[string] // why the start has not found the cluster yet; nil at any other time
 }
 
 // meet adds an address to the seeds and joins by them, in the background.

@@ -37,6 +37,8 @@ type Bootstrap struct {
 	Timeout    time.Duration
 	KeepTrying bool
 	Logger     *slog.Logger
+	// OnWait hears why the node still waits, whenever the log does. It may be nil.
+	OnWait func(why string)
 }
 
 // Run tries the seeds until one is joined (true), this node is to start alone
@@ -79,6 +81,9 @@ func (b Bootstrap) Run(ctx context.Context) (joined bool, err error) {
 		case last == nil || last.outcomes != failed.outcomes || time.Since(told) >= remindEvery:
 			told = time.Now()
 			b.Logger.Warn("not ready: still trying to join the cluster", "why", failed.Error())
+			if b.OnWait != nil {
+				b.OnWait(failed.Error())
+			}
 		}
 		last = failed
 		sleep(ctx, min(max(time.Since(began)/10, timing.Tick), timing.Beat))

@@ -7,15 +7,32 @@ import (
 )
 
 // noteGoneSeeds warns of seeds that lead to no member. An absent one may be restarting, and is reported as such.
+// Other seeds are advised only where nothing else is known to be wrong.
 func (s *Status) noteGoneSeeds(nodes []Node) {
-	var gone, at []string
+	var gone, at, apart []string
 	for i := range nodes {
-		for _, seed := range nodes[i].Figures.SeedsGone {
-			if !slices.ContainsFunc(s.Absent, func(a Absent) bool { return a.Addr == seed }) {
+		f := &nodes[i].Figures
+		if f.JoinFailure != "" {
+			s.Notes = append(s.Notes, fmt.Sprintf("%s is still trying to join its cluster: %s", nodes[i].Addr, f.JoinFailure))
+			continue
+		}
+
+		for _, seed := range f.SeedsGone {
+			switch {
+			case slices.ContainsFunc(s.Absent, func(a Absent) bool { return a.Addr == seed }):
+			case slices.Contains(f.SeedsApart, seed):
+				apart = append(apart, seed)
+			default:
 				gone = append(gone, seed)
 				at = append(at, nodes[i].Addr)
 			}
 		}
+	}
+
+	if len(apart) > 0 {
+		slices.Sort(apart)
+		s.Notes = append(s.Notes, fmt.Sprintf("seeds that run have not joined: %s; ask them for their status, or read their logs",
+			strings.Join(slices.Compact(apart), ", ")))
 	}
 	if len(gone) == 0 {
 		return

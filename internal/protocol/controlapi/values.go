@@ -181,6 +181,11 @@ type Figures struct {
 	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
 	SeedsGone     []string `json:"seeds_gone"`     // of its configuration, at which no member answers; likewise
 
+	// SeedsApart are those of SeedsGone at which a node of this cluster answers, without being a member.
+	SeedsApart []string `json:"seeds_apart"`
+	// JoinFailure is why it is still looking for its cluster, as its log has it.
+	JoinFailure string `json:"join_failure"`
+
 	// NeedsReturnWithinMS is what return-within should be, if its last save and load took longer than the others wait; else 0.
 	NeedsReturnWithinMS int64 `json:"needs_return_within_ms"`
 

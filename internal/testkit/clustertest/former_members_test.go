@@ -146,3 +146,37 @@ func TestFormerMembersUniteNothingThatWasParted(t *testing.T) {
 		}
 	})
 }
+
+func TestStatusGivesTheLogsReasonWhenGossipIsBlocked(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Gossip = NewGossipNet(s.Net)
+		c := agedCluster{s, t, dir}
+		notes := func(at string) string { return strings.Join(ringOf[controlapi.Status](t, s, at, "STATUS").Notes, "; ") }
+		block := func(on bool) {
+			s.Net.Blackhole("10.0.0.1:7946", on)
+			s.Net.Blackhole("10.0.0.2:7946", on)
+		}
+
+		block(true)
+		c.start(c.open("a", "a", "b"))
+		late := c.open("b", "a", "b")
+		var starting sync.WaitGroup
+		starting.Go(func() { c.start(late) })
+		pass(30 * time.Second)
+
+		if got := notes("b"); !strings.Contains(got, "its data port answers, but not its gossip") || strings.Contains(got, "set seeds") {
+			t.Errorf("the node that waits says %q; want the gossip port, and no other seeds", got)
+		}
+		if got := notes("a"); !strings.Contains(got, "seeds that run have not joined: b:7001") || strings.Contains(got, "set seeds") {
+			t.Errorf("the first node says %q; want that b runs, and no other seeds", got)
+		}
+
+		block(false)
+		starting.Wait()
+		s.Settled(watched()...)
+		if got := notes("b"); strings.Contains(got, "join") {
+			t.Errorf("after the join it still says %q", got)
+		}
+	})
+}
