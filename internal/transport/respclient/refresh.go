@@ -215,36 +215,31 @@ type answer struct {
 // refreshOnce asks one node after the other, the next one as soon as one fails
 // or stays silent for a moment, and publishes the first table that comes.
 // One that may be a replaced node's own waits for the members: see replaced.go.
+// One that drops a node is put to a vote: see vote.go.
 func (r *Router) refreshOnce(hint string) error {
-	ctx, cancel := context.WithTimeout(r.ctx, refreshTimeout)
-	var wg sync.WaitGroup
-	defer wg.Wait() // the askers end when ctx does
-	defer cancel()
+	q := newInquiry(r.ctx, r.askTable)
+	defer q.end()
 	old := r.table.Load()
 	list := r.candidates(hint)
-	answers := make(chan answer, len(list))
 	stagger := time.NewTimer(refreshStagger)
 	defer stagger.Stop()
 	var faults []error
 	doubt := newDoubtfulTable(old, list)
 	for next, open := 0, 0; ; {
 		if next < len(list) {
-			e := list[next]
-			wg.Go(func() {
-				t, err := r.askTable(ctx, e)
-				answers <- answer{e, t, err}
-			})
+			q.ask(list[next])
 			next, open = next+1, open+1
 			stagger.Reset(refreshStagger)
 		}
 		select {
-		case a := <-answers:
+		case a := <-q.answers:
+			q.heard = append(q.heard, a)
 			if a.err == nil && !r.refresh.replaced.doubts(a.from.addr, old, a.table, time.Now()) {
-				r.publish(old, a.table)
+				r.publish(old, chooseSide(q, old, a.table, membersWait))
 				return nil
 			}
 			if doubt.settledBy(a) {
-				r.publish(old, doubt.table)
+				r.publish(old, chooseSide(q, old, doubt.table, time.Until(doubt.until)))
 				return nil
 			}
 			open--
@@ -256,10 +251,10 @@ func (r *Router) refreshOnce(hint string) error {
 			}
 		case <-stagger.C:
 		case <-doubt.overdue:
-			r.publish(old, doubt.table)
+			r.publish(old, chooseSide(q, old, doubt.table, time.Until(doubt.until)))
 			return nil
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", errs.ErrNoSeed, errors.Join(append(faults, endError(ctx, "", true))...))
+		case <-q.ctx.Done():
+			return fmt.Errorf("%w: %w", errs.ErrNoSeed, errors.Join(append(faults, endError(q.ctx, "", true))...))
 		}
 	}
 }

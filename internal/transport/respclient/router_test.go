@@ -106,8 +106,8 @@ func TestRouterMovedIsAdoptedAndRefreshedOnce(t *testing.T) {
 			t.Errorf("stats %+v: want one redirect, adopted at once, and no retry", s)
 		}
 		<-time.After(time.Second)
-		if got := c.nodes[0].count("CLUSTER") + c.nodes[1].count("CLUSTER") - before; got != 1 {
-			t.Errorf("%d refreshes after a redirect, want 1", got)
+		if got := c.nodes[0].count("CLUSTER") + c.nodes[1].count("CLUSTER") - before; got != 2 {
+			t.Errorf("%d questions after a redirect, want one refresh and the vote of the node that has lost its slots", got)
 		}
 		if len(r.Nodes()) != 1 {
 			t.Errorf("after the refresh the table names %v", r.Nodes())
