@@ -29,7 +29,7 @@ func repeatedInNamespace(t *testing.T) bool {
 	must(t, err)
 
 	if out, err := exec.CommandContext(t.Context(), spec.Binary, spec.Args...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("the test should pass in its namespace, but ends with %v: %s", err, out)
 	}
 
 	return true
