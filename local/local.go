@@ -193,7 +193,8 @@ func (c *Bytes) Delete(key []byte) bool {
 }
 
 // Touch counts as a use of key, gives it a new TTL as Set does, and reports whether it
-// existed. To change a TTL, prefer Expire, which has the same form on a node and a client.
+// existed and has the TTL. To change a TTL, prefer Expire, which has the same form on a node and a
+// client, and returns an error if a full cache that evicts nothing has no room for one.
 func (c *Bytes) Touch(key []byte, ttl time.Duration) bool {
 	t, err := c.e.LockKey(key)
 	if err != nil {

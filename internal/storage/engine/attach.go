@@ -166,11 +166,31 @@ func (e *Engine) announceLoad(onLoad func(Load), im *image, shape *arena.Shape, 
 	}
 }
 
-// hasRoomFor reports whether the blocks of a section of this layout lie within the memory limit.
+// hasRoomFor reports whether the blocks of a section of this layout lie within the memory limit. Under noeviction
+// they may also fill a reserve above it, as they do if a file that had none was loaded and its keys got TTLs.
 func (e *Engine) hasRoomFor(section []byte) bool {
 	r := &metaReader{b: section}
 	im := decodeImage(r, e.arena.Chunks)
-	return r.err == nil && im.chunks[len(im.chunks)-1].Index < e.arena.MostChunks() && im.blocks<<e.arena.BlockShift <= e.ceiling.Load()
+	if r.err != nil {
+		return false
+	}
+
+	limit := e.ceiling.Load()
+	fits := func(bytes int64) bool {
+		e.arena.Bound(bytes)
+		return im.chunks[len(im.chunks)-1].Index < e.arena.MostChunks() && im.blocks<<e.arena.BlockShift <= bytes
+	}
+	if fits(limit) {
+		return true
+	}
+
+	if p := e.policy.Load(); !p.evicts && !p.volatile && fits(limit+reserveSize(limit)) {
+		e.ttlReserve.end.Store(limit + reserveSize(limit)) // or each restart would add another
+		return true
+	}
+
+	e.arena.Bound(limit)
+	return false
 }
 
 // resume finishes taking an image over. The file is marked as in use.

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
+import (
+	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
+)
 
 // Need adds up writes that must all succeed. Txn.Plan fills it, Txn.Claim takes it.
 type Need struct {
@@ -70,6 +73,9 @@ func (t *Txn) room(n *Need) int64 {
 func (s *shard) draw(kind writeKind, n, least int64, claimed bool) error {
 	if !claimed || n > s.claimed {
 		return s.reserve(kind, n, least)
+	}
+	if s.redating && !s.stretch(s.e.used.Load()) { // the claim may have come from the reserve
+		return errs.ErrNoMemory
 	}
 	s.claimed -= n
 	return nil

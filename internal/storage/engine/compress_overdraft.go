@@ -69,11 +69,16 @@ func (e *Engine) overdraft() int64 {
 // overdraw reserves need bytes, up to most above the ceiling, and reports whether it could. Earlier such
 // writes have left holes, which it closes if it must.
 func (s *shard) overdraw(need, most int64) bool {
+	return s.overdrawTo(need, s.e.ceiling.Load()+most, func(o *shard) bool { return o.reclaim(replicaShare) || o.gatherHoles(packPart) })
+}
+
+// overdrawTo is overdraw up to a use. closeHoles reports whether it has freed a block of a shard.
+func (s *shard) overdrawTo(need, end int64, closeHoles func(*shard) bool) bool {
 	e := s.e
 
 	for tried := 0; tried < len(e.shards); {
 		used := e.used.Load()
-		if used+need <= e.ceiling.Load()+most {
+		if used+need <= end {
 			if e.used.CompareAndSwap(used, used+need) {
 				return true
 			}
@@ -82,7 +87,7 @@ func (s *shard) overdraw(need, most int64) bool {
 
 		o := &e.shards[(s.id+tried)&int(e.mask)]
 		gained := false
-		s.within(o, func() { gained = o.reclaim(replicaShare) || o.gatherHoles() })
+		s.within(o, func() { gained = closeHoles(o) })
 		if !gained {
 			tried++
 		}
@@ -93,8 +98,9 @@ func (s *shard) overdraw(need, most int64) bool {
 
 // gatherHoles frees a block where reclaim cannot, because each segment has less than one to spare. Repeated
 // removals leave many such segments. Each takes records from the next, until the holes add up to a block.
-func (s *shard) gatherHoles() (gained bool) {
-	if s.dead*packPart <= s.live {
+// It does nothing unless the shard's dead bytes exceed 1/share of its live bytes.
+func (s *shard) gatherHoles(share int64) (gained bool) {
+	if s.dead*share <= s.live {
 		return false
 	}
 

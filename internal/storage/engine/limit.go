@@ -62,7 +62,8 @@ func (e *Engine) SetMaxBytes(n int64) error {
 // enforceLimit brings ceiling and use to the limit. limitMu is held.
 func (e *Engine) enforceLimit(p *policy) {
 	limit := e.allowed()
-	e.arena.Bound(max(limit+e.overdraft(), e.ceiling.Load())) // before anybody may use more
+	above := e.overdraft() + e.ttlReserve.booked(p, e.limit.Load())
+	e.arena.Bound(max(limit+above, e.ceiling.Load())) // before anybody may use more
 	at := min(e.ceiling.Load(), max(limit, e.used.Load()))
 	if p.volatile {
 		e.shrinkVolatile(limit)
@@ -82,7 +83,7 @@ func (e *Engine) enforceLimit(p *policy) {
 		}
 	}
 	e.ceiling.Store(limit)
-	e.arena.Bound(limit + e.overdraft())
+	e.arena.Bound(limit + above)
 	e.arena.Trim(e.used.Load())
 	e.markDirty()
 }

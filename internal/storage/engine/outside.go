@@ -37,14 +37,15 @@ func (e *Engine) allowed() int64 {
 }
 
 // OwnBookings returns the bytes that the engine takes from the entries by itself, since it also runs
-// without a node: for the log of departures, and for the dictionaries and the overdraft.
-func (e *Engine) OwnBookings() (departures, compression int64) {
-	return e.departureRoom(e.limit.Load()), e.DictionaryBytes() + e.overdraft()
+// without a node: for the log of departures, for the dictionaries and the overdraft, and for the reserve for TTLs.
+func (e *Engine) OwnBookings() (departures, compression, ttls int64) {
+	limit := e.limit.Load()
+	return e.departureRoom(limit), e.DictionaryBytes() + e.overdraft(), e.ttlReserve.booked(e.policy.Load(), limit)
 }
 
 func (e *Engine) ownBooked() int64 {
-	departures, compression := e.OwnBookings()
-	return departures + compression + e.HeirBytes()
+	departures, compression, ttls := e.OwnBookings()
+	return departures + compression + ttls + e.HeirBytes()
 }
 
 // TableBytes is what the arena needs, outside the limit and the Go heap, to find the owners of its blocks when it is full.

@@ -96,16 +96,21 @@ func (rs *records) markRest(r record, vlen int) {
 	}
 }
 
+// isWalked tells whether a walk that goes on in a later hold has stopped in a segment, perhaps at a dead record.
+func (s *shard) isWalked(id uint32) bool {
+	return id == s.compacting.seg || id == s.compacting.from || id == s.evicting.seg || id == s.walkSeg || id == s.compressing.seg
+}
+
 // takeBehind reports whether more bytes are dead or unused behind the record of a size at l, in
 // segment id. If so they all count as dead, and the caller must make them part of the record.
 func (s *shard) takeBehind(id uint32, l loc, size, more int) bool {
-	// A walk that goes on in a later hold may have stopped at one of the dead records.
-	if id == s.compacting.seg || id == s.compacting.from || id == s.evicting.seg || id == s.walkSeg || id == s.compressing.seg {
+	if s.isWalked(id) {
 		return false
 	}
 
 	// Free room belongs to the overdraft while that is in use: compress_write.go.
-	if s.e.overdraft() > 0 && s.e.used.Load() > s.e.ceiling.Load() {
+	// The same holds for the reserve for TTLs.
+	if (s.e.overdraft() > 0 && s.e.used.Load() > s.e.ceiling.Load()) || s.owesReserve() {
 		return false
 	}
 

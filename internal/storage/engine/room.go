@@ -21,7 +21,7 @@ import (
 //
 // Invariants:
 //   - used counts every block that is taken or promised, and a reservation never raises it above
-//     the ceiling.
+//     the ceiling. The exceptions are the overdraft (compress_overdraft.go) and the reserve for TTLs (ttl_reserve.go).
 //   - A writer takes a second lock only with TryLock, so there is no cycle of waiting.
 //   - A writer that keeps pages from eviction (shard.retained) fails rather than wait for them.
 //   - Any other waiting writer holds no reservation, and its shard is empty. All memory therefore lies in
@@ -75,7 +75,11 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 		may.headrooms = 0 // the cleaner is not at work
 	}
 	if may.leavesShare && e.KeepsReplicas() {
-		if err := s.leaveShare(n); err != nil {
+		err := s.leaveShare(n)
+		if err != nil && s.drawReserve(kind, n) {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -101,6 +105,9 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 			err = may.refusal
 		case s.raidVault(may, &wait):
 		case !e.Evicts():
+			if s.drawReserve(kind, n) {
+				return nil
+			}
 			err = fmt.Errorf("%d of %d bytes are used and the policy is %s: %w", e.used.Load(), e.limit.Load(), e.Policy(), errs.ErrNoMemory)
 		default:
 			err = wait.once(s, n)
@@ -110,6 +117,7 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 		}
 	}
 
+	e.ttlReserve.repaid()
 	s.notifyCleaner()
 	return nil
 }

@@ -277,7 +277,7 @@ func (s *shard) store(w *write, old loc) error {
 	if s.replicaSlots > 0 && s.e.KeepsReplicas() && s.slot(w.slot).replica {
 		w.queue = replicas
 	}
-	if !s.fitsNow(w, old) {
+	if !s.fitsNow(w, old) || (s.owesReserve() && w.queue != replicas) {
 		s.replaced = old
 		err := s.prepare(w)
 		old, s.replaced = s.replaced, 0
@@ -497,11 +497,18 @@ func (s *shard) prepare(w *write) error {
 		if w.large || claimed || modest {
 			want = least
 		}
+		if s.redating && !s.e.Evicts() && s.e.Full() {
+			want = max(min(want, s.reserveSegment()), least)
+		}
 		ask := s.needs(w, want)
 		if all {
 			ask = w.blocks + want + 1
 		}
 		if err := s.draw(w.kind, int64(ask)<<a.BlockShift, int64(w.blocks+least+1)<<a.BlockShift, claimed); err != nil {
+			if s.redating && want > least { // the reserve may have enough for the shortest segment
+				modest = true
+				continue
+			}
 			if claimed || s.claimed == 0 {
 				return err
 			}

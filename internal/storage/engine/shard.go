@@ -34,6 +34,8 @@ type shardState struct {
 	windows   int32      // import windows that are open
 	serving   int        // slots whose bit is on
 	span      *Span      // that holds the shard and has entered it
+	redating  bool       // the running write only changes deadlines: ttl_reserve.go
+	stretched bool       // and has stretched the arena
 	claimed   int64      // bytes that the running hold has set aside: claim.go
 	unsettled *Observer  // who was told of a change in the running hold
 	audit     *audit     // nil without an Auditor

@@ -221,9 +221,9 @@ func (t *Txn) Touch(key []byte) bool {
 
 // SetDeadline changes when key expires (absolute ms, 0 = never) and says
 // whether key was there. A deadline that has passed removes the key, which
-// counts as a deletion. A key that gets its first deadline grows; when the
-// policy is noeviction and there is no room for that, the deadline stays as it
-// was and the answer is false.
+// counts as a deletion. A key that gets its first deadline, or a far one, grows. If
+// the policy refuses writes and the reserve for that is used up (ttl_reserve.go), the
+// deadline stays as it was and the answer is false, although the key is there.
 func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	w := write{mutation: t.mutation(byClient, EventTTL, key)}
 	return t.redate(&w, deadline)
@@ -375,34 +375,6 @@ func (s *shard) itemOf(r record, now int64) Item {
 		it.Bytes = s.plainChargeOf(r)
 	}
 	return it
-}
-
-// setDeadline gives a record another deadline: in its place if that is as long as
-// the old one, else in a new record.
-func (s *shard) setDeadline(w *write, l loc) bool {
-	r := s.e.arena.record(l)
-	w.typ, w.head, w.form = r.typ(), r.head(), s.formOf(w.deadline)
-	w.renewsChain = r.large() && r.form() != formNone && !r.paged()
-	if w.form == r.form() {
-		if w.form != formNone {
-			s.lowerDeadline(&s.segs[s.segOf(l)], r.p, w)
-		}
-		s.after(&w.mutation, updated)
-		return true
-	}
-	if r.paged() {
-		return s.storeWith(w, s.bodyOf(r), func() error { return s.store(w, l) }) == nil
-	}
-	if r.compressed() {
-		w.value = s.appendStored(s.roomForHold(r.vlen()), r, r.vlen())
-		w.compressed = true
-		return s.store(w, l) == nil
-	}
-	w.keepsChain = r.large() && !s.e.reclasses()
-	if !w.keepsChain {
-		w.value = s.value(r)
-	}
-	return s.store(w, l) == nil
 }
 
 // maxRestored bounds the keys of a shard whose usage is kept beside their records.

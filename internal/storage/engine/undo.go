@@ -310,12 +310,12 @@ func (u *Undo) restore(k *saved) bool {
 	switch {
 	case k.body == nil:
 	case l != 0 && r.paged():
-		return t.s.deadline(r) == k.deadline || t.putPaged(byClient, k.key(), k.typ, k.body, k.deadline) == nil
+		return t.s.deadline(r) == k.deadline || t.SetDeadline(k.key(), k.deadline)
 	default: // with a home, it has moved to a key that was not saved
 		return k.body.home.s == nil && t.putPaged(byClient, k.key(), k.typ, k.body, k.deadline) == nil
 	}
-	if l != 0 && r.typ() == k.typ && t.s.deadline(r) == k.deadline && bytes.Equal(t.s.value(r), k.value()) {
-		return true
+	if l != 0 && r.typ() == k.typ && bytes.Equal(t.s.value(r), k.value()) {
+		return t.s.deadline(r) == k.deadline || t.SetDeadline(k.key(), k.deadline) // Put could not use the reserve
 	}
 	// It may have been stored under a higher MaxValue.
 	return t.putAnySize(byClient, k.key(), k.typ, k.value(), k.deadline) == nil

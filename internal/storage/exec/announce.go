@@ -1,6 +1,9 @@
 package exec
 
-import "github.com/ringcache/ringcache/internal/storage/engine"
+import (
+	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
 
 // Handlers announce what they did under the names of Redis's keyspace events.
 const (
@@ -37,18 +40,31 @@ func (c *Call) remove(key []byte) bool {
 	return found
 }
 
-// setDeadline is Txn.SetDeadline for a deadline that has not passed, or 0.
-func (c *Call) setDeadline(key []byte, deadline int64) bool {
-	var done bool
+// setDeadline is Txn.SetDeadline for a deadline that has not passed, or 0. If the engine refuses it, an error replaces
+// the reply from mark on, and ok is false.
+func (c *Call) setDeadline(mark int, key []byte, deadline int64) (found, ok bool) {
 	if c.mayPage() {
-		done = c.Tx.Renew(key, deadline)
+		found = c.Tx.Renew(key, deadline)
 	} else {
-		done = c.Tx.SetDeadline(key, deadline)
+		found = c.Tx.SetDeadline(key, deadline)
 	}
-	if done {
+
+	if found {
 		c.announceDeadline(key, deadline)
+		return true, true
 	}
-	return done
+	if _, stays := c.Tx.Glance(key); stays {
+		return true, c.stored(errs.ErrNoMemory, mark, key, nil)
+	}
+
+	return false, true
+}
+
+// answerDeadline is setDeadline for a command that answers whether the key was there.
+func (c *Call) answerDeadline(key []byte, deadline int64) {
+	if found, ok := c.setDeadline(len(c.W.Buf), key, deadline); ok {
+		c.writeBool(found)
+	}
 }
 
 func (c *Call) announceDeadline(key []byte, deadline int64) {

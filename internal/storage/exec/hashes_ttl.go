@@ -245,6 +245,9 @@ func (o *fieldOptions) save(c *Call, v *view) bool {
 // key time [NX | XX | GT | LT] FIELDS numfields field [field ...]
 func hexpire(unit expireUnit) handler {
 	return func(c *Call) {
+		c.Tx.BeginRedating(c.Args[1])
+		defer c.Tx.EndRedating(c.Args[1])
+
 		var o fieldOptions
 		v := c.edit(c.Args[1], engine.TypeHash)
 		if v == nil || !o.expiration(c, c.Args[2], unit) || !o.parse(c, 3) {
@@ -268,6 +271,9 @@ func hexpire(unit expireUnit) handler {
 
 // hpersist: HPERSIST key FIELDS numfields field [field ...]
 func hpersist(c *Call) {
+	c.Tx.BeginRedating(c.Args[1])
+	defer c.Tx.EndRedating(c.Args[1])
+
 	v := c.edit(c.Args[1], engine.TypeHash)
 	if v == nil {
 		return
@@ -353,6 +359,9 @@ func hgetDel(c *Call) {
 
 // hgetEx: HGETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST] FIELDS numfields field [field ...]
 func hgetEx(c *Call) {
+	c.Tx.BeginRedating(c.Args[1])
+	defer c.Tx.EndRedating(c.Args[1])
+
 	var o fieldOptions
 	v := c.edit(c.Args[1], engine.TypeHash)
 	if v == nil || !o.parse(c, 2) {

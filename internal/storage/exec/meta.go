@@ -33,7 +33,7 @@ func meta(c *Call) {
 	case m.Effect == memcache.Remove || m.Deadline != 0 && m.Deadline <= m.Now:
 		c.remove(key)
 	case m.Effect == memcache.Touch:
-		c.setDeadline(key, m.Deadline)
+		c.setDeadline(start, key, m.Deadline)
 	case c.putAt(start, key, m.Value, m.Deadline):
 		c.announceSet(key, m.Deadline)
 	case string(m.Verb) == "md": // there is no room for the mark, and the value must not pass for fresh

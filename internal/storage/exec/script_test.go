@@ -68,6 +68,9 @@ func newLocal(tb testing.TB, o engine.Options) *local {
 func (l *local) do(args ...[]byte) []byte {
 	l.w.Buf = l.w.Buf[:0]
 	cmd := command.Lookup(args[0])
+	if cmd != nil && cmd.ID == command.Ring && len(args) > 1 { // it has no handler as a container
+		cmd = cmd.Sub(args[1])
+	}
 	if cmd == nil {
 		l.w.Error("ERR unknown command")
 		return l.w.Buf

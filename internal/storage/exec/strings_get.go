@@ -196,11 +196,12 @@ func getEx(c *Call) {
 		return
 	}
 	key := c.Args[1]
+	mark := len(c.W.Buf)
 	if stat, long := c.longString(key); long { // Get would put a second copy together
 		deadline, ok := o.deadline(c)
 		persist := o.persist && stat.Deadline != 0
 		if ok && writeLongValue(c, key, stat.Size, deadline != 0 || persist) == hasValue {
-			c.expireAfterRead(key, deadline, persist)
+			c.expireAfterRead(mark, key, deadline, persist)
 		}
 		return
 	}
@@ -217,18 +218,18 @@ func getEx(c *Call) {
 		return
 	}
 	c.W.Bulk(it.Value)
-	c.expireAfterRead(key, deadline, o.persist && it.Deadline != 0)
+	c.expireAfterRead(mark, key, deadline, o.persist && it.Deadline != 0)
 }
 
-// expireAfterRead is the effect of GETEX. A deadline of 0 is none.
-func (c *Call) expireAfterRead(key []byte, deadline int64, persist bool) {
+// expireAfterRead is the effect of GETEX, whose reply begins at mark. A deadline of 0 is none.
+func (c *Call) expireAfterRead(mark int, key []byte, deadline int64, persist bool) {
 	switch {
 	case deadline != 0 && deadline <= c.Tx.Now():
 		c.remove(key)
 	case deadline != 0:
-		c.setDeadline(key, deadline)
+		c.setDeadline(mark, key, deadline)
 	case persist:
-		c.setDeadline(key, 0)
+		c.setDeadline(mark, key, 0)
 	}
 }
 

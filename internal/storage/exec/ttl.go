@@ -72,16 +72,11 @@ func expire(c *Call) {
 			return
 		}
 	}
-	switch {
-	case when <= c.Tx.Now():
+	if when <= c.Tx.Now() {
 		c.writeBool(c.remove(key))
-	case c.setDeadline(key, when):
-		c.W.Int(1)
-	case c.Tx.Has(key):
-		c.W.Error(errNoMemory) // a key's first deadline takes memory; see Txn.SetDeadline
-	default:
-		c.W.Int(0)
+		return
 	}
+	c.answerDeadline(key, when)
 }
 
 // ttl: TTL, PTTL, EXPIRETIME, PEXPIRETIME key. -2 without the key, -1 without a
@@ -114,8 +109,11 @@ func seconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }
 
 // persist: PERSIST key
 func persist(c *Call) {
-	it, ok := c.Tx.Stat(c.Args[1])
-	c.writeBool(ok && it.Deadline != 0 && c.setDeadline(c.Args[1], 0))
+	if it, ok := c.Tx.Stat(c.Args[1]); !ok || it.Deadline == 0 {
+		c.W.Int(0)
+		return
+	}
+	c.answerDeadline(c.Args[1], 0)
 }
 
 func (c *Call) writeBool(b bool) {
