@@ -93,6 +93,7 @@ func Draw(seed uint64) Script {
 	d.addSlowness(seed)
 	d.addClass(seed)
 	d.addLua(seed)
+	d.addTags(seed)
 	d.addPlacement(seed)
 	return d.script
 }

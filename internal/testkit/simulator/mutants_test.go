@@ -68,6 +68,21 @@ var mutants = []mutant{
 		finding: "old",
 	},
 	{
+		name:    "a script takes a key that is still moving for absent",
+		file:    "../storage/exec/script.go",
+		right:   "hasKeys && c.Attempts != nil &&",
+		wrong:   "false &&",
+		script:  "tags-are-flushed-in-a-move",
+		finding: "old",
+	},
+	{
+		name:  "an embedded write from before a standstill takes its short path",
+		file:  "../node/dispatch/embedded.go",
+		right: " || g.Gate.StoodSince(p.admitted)",
+		pkg:   "../node/dispatch",
+		test:  "TestEveryWayMeetsEveryGuard/late-write/embedded",
+	},
+	{
 		name:    "a replica of any age answers",
 		file:    "../node/dispatch/replica_read.go",
 		right:   "CurrentWithin(of, age)",

@@ -26,6 +26,7 @@ var verbs = map[string]verb{
 	"weigh":    {"NODE WEIGHT", 2, (*world).weigh},
 	"purge":    {"NODE|SITE PREFIX [db=N]", 2, (*world).purge},
 	"flush":    {"NODE...|SITE [apart=DURATION] [db=N]", 1, (*world).flush},
+	"untag":    {"NODE", 1, (*world).untag},
 	"lua":      {"NODE [by=term|kill|flush]", 1, (*world).lua},
 	"protect":  {"NODE|SITE [rules=on|off]", 1, (*world).protect},
 	"rotate":   {"SITE", 1, (*world).rotate},
