@@ -209,6 +209,9 @@ var Limits = []Limit{
 
 	{Path: "internal/node", Modules: []string{xSys}, NoStd: []string{"net/http"},
 		Why: "a node is the Handler of a server, and works without one for an embedder"},
+	{Path: "internal/node/dispatch",
+		Never: []string{"internal/node/control", "internal/cluster/rebalance"},
+		Why:   "a request can neither change a View nor stop the node"},
 	{Path: "internal/node/footprint", NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "it only measures the runtime, and sets its limit"},
 	{Path: "internal/node/ledger", NoStd: []string{"net", "context"}, NoGo: true,
