@@ -71,6 +71,8 @@ type Options struct {
 
 // Conns are a node's connections to the other members. Each is dialled at its first use.
 type Conns struct {
+	Stranded Stranded
+
 	o     Options
 	ctx   context.Context
 	lanes [Lanes]*respclient.Peers

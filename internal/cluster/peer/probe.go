@@ -144,12 +144,21 @@ func (l *Conns) Contact(ctx context.Context, seed string) (gossip string, id top
 	switch twin := c.PeerID() == l.o.Self().ID && !l.isSelf(c); {
 	case v.Text() == "" && !l.isSelf(c):
 		return "", id, membership.ErrNoGossip
+	case !twin && l.leavesAlone(c):
+		return "", id, membership.ErrNoGossip
 	case twin && v.Text() == l.o.Self().Gossip:
 		return "", id, fmt.Errorf("%w: it advertises %s, as this node does; set advertise on each to an address that the other reaches", errs.ErrMismatch, l.o.Self().Host)
 	case twin:
 		l.o.Logger.Warn("a seed has the ID of this node, and the older process will stop; if the data directory is a copy, remove its node.id", "seed", seed)
 	}
 	return v.Text(), c.PeerID(), nil
+}
+
+// leavesAlone tells whether a seed is stranded, and this node a member of a cluster that the seed has to reach first.
+func (l *Conns) leavesAlone(seed *respclient.Conn) bool {
+	_, stranded := seed.PeerInfo().Find(strandedField)
+
+	return stranded && (l.o.Self().State != topology.Joining) && !l.Stranded.lasts(time.Now())
 }
 
 // isSelf tells whether a connection leads to this very process.
@@ -222,6 +231,9 @@ func (l *Conns) Describe(w *resp.Writer) {
 		feature.AuthField, feature.Current.String(),
 	}
 	fields = append(fields, l.describeSecrets()...)
+	if l.Stranded.lasts(time.Now()) {
+		fields = append(fields, strandedField, "1")
+	}
 	w.Array(len(fields))
 	for _, f := range fields {
 		w.BulkString(f)
