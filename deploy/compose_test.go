@@ -92,36 +92,61 @@ func (p *project) up(name string) {
 	p.running[name] = process
 }
 
+// container runs the image's program in a root, which mode makes "ro" or "rw", at an address on the bridge "pods".
+func container(root, mode, ip string, env, args []string) proc.Spec {
+	script := fmt.Sprintf(`ip link add eth0 type veth peer name pod$$ netns $PPID; nsenter -n -t $PPID ip link set pod$$ master pods up
+		ip addr add %s/24 dev eth0; ip link set eth0 up; ip link set lo up; mount -o bind,%s %s %[3]s; exec env -i "$@"`, ip, mode, root)
+	enter := []string{"unshare", "--root", root, "--setuid", "65532", "--setgid", "65532", "/ringcache"}
+
+	return proc.Spec{Binary: "unshare", Args: slices.Concat([]string{"--net", "--mount", "sh", "-ec", script, "sh"}, env, enter, args)}
+}
+
+// configure reads the Compose files anew, with the variables of a step.
+func (p *project) configure(step passwordStep) {
+	p.t.Setenv("CACHE_PASSWORD", step.password)
+	p.t.Setenv("CACHE_USERS", step.users)
+
+	files := "-f compose/cluster.yaml"
+	if step.users != "" {
+		files += " -f compose/users.yaml"
+	}
+
+	p.Services = nil
+	check(p.t, json.Unmarshal([]byte(sh(p.t, "docker-compose %s config --format json", files)), p))
+}
+
 // rollOutCompose replaces the nodes as the file's head says, under a client of the network and one of the host.
 func rollOutCompose(t *testing.T, image string) {
-	const password = "a-password"
-	t.Setenv("CACHE_PASSWORD", password)
 	t.Setenv("CACHE_CLUSTER_SECRET", "sixteen-bytes-or-more")
 
 	p := &project{t: t, image: image, dir: t.TempDir(), running: map[string]*proc.Process{}}
 	t.Cleanup(p.processes.Close)
-	check(t, json.Unmarshal([]byte(sh(t, "docker-compose -f compose/cluster.yaml config --format json")), p))
+	p.configure(passwordStep{password: oldPassword})
 	p.publish()
 
 	nodes := strings.Fields("cache-1 cache-2 cache-3")
-	wait := func(node string) {
+	wait := func(node, password string) {
 		sh(t, "%s/ringcache cluster wait --replicated --nodes 3 --timeout 5m --addr %s:7001 --password %s", image, p.ip(node), password)
 	}
 	for _, name := range append(nodes, "proxy") {
 		p.up(name)
 	}
-	wait(nodes[0])
+	wait(nodes[0], oldPassword)
 
 	withNames := []string{"unshare", "--mount", "sh", "-ec", `mount --bind "$0" /etc/hosts; exec "$@"`, p.dir + "/hosts"}
-	for _, client := range []struct {
-		prefix []string
-		host   string
-	}{{withNames, "cache"}, {nil, p.ip("proxy")}} {
-		end := application(t, client.prefix, client.host, password)
+	inNetwork := func(password string) func() { return application(t, withNames, "cache", password) }
+
+	changePassword(inNetwork, func(step passwordStep) {
+		p.configure(step)
+
+		// The host's port closes while its proxy is replaced, so its client runs only beside the nodes' part.
+		end := application(t, nil, p.ip("proxy"), step.password)
 		for _, node := range nodes {
 			p.up(node)
-			wait(node)
+			wait(node, step.password)
 		}
 		end()
-	}
+
+		p.up("proxy")
+	})
 }

@@ -1,5 +1,5 @@
 // Package deploy tests the chart, the alerts and the dashboard. Tests that need systemd, Kubernetes or
-// Prometheus run only with -try: see make try-packages, make try-chart and make try-alerts.
+// Prometheus run only with -try: see make try-packages, make try-chart, make try-rollouts and make try-alerts.
 package deploy
 
 import (

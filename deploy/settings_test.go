@@ -30,7 +30,8 @@ func rendered(t *testing.T, lines string) map[string]string {
 	t.Helper()
 	values := t.TempDir() + "/values.yaml"
 	check(t, save(values, "replicaCount: 1\nconfig:\n"+lines))
-	_, file, _ := strings.Cut(sh(t, "helm template x helm -f %s -s templates/configmap.yaml", values), "ringcache.yaml: |\n")
+	_, file, _ := strings.Cut(sh(t, "helm template x helm -f %s -s templates/statefulset.yaml", values), "ringcache/config: |\n")
+	file, _, _ = strings.Cut(file, "\n    spec:")
 
 	settings := map[string]string{}
 	for line := range strings.Lines(file) {

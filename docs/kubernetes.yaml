@@ -1,4 +1,4 @@
-# A cluster of three nodes. docs/start/containers.md says how to build the image and create the secret.
+# A cluster of three nodes without volumes. docs/start/containers.md says how to build the image and create the secret.
 apiVersion: v1
 kind: Service
 metadata:
@@ -70,7 +70,7 @@ spec:
       containers:
         - name: ringcache
           image: RINGCACHE_IMAGE
-          args: [serve, --profile=production, --max-value=4mb, --await-members=20s, --on-message-gap=close, --pubsub-counts=all, --timeout=2500ms] # as in deploy/production
+          args: [serve, --profile=production, --max-value=4mb, --on-message-gap=close, --pubsub-counts=all, --timeout=2500ms] # as in deploy/production
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -94,13 +94,15 @@ spec:
             - {name: RINGCACHE_ADVERTISE, value: "$(POD_IP)"}
             - name: RINGCACHE_DISCOVERY
               value: "dns:ringcache.$(NAMESPACE).svc.cluster.local:7001"
-            - {name: RINGCACHE_EXPECTED_MEMBERS, value: "file:/etc/ringcache/members"}
+            - {name: RINGCACHE_EXPECTED_MEMBERS, value: "file:/etc/cluster/members"}
             - name: RINGCACHE_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: ringcache, key: secret}}
             - name: RINGCACHE_PASSWORD
               valueFrom: {secretKeyRef: {name: ringcache, key: password}}
+            - name: RINGCACHE_USERS # while the password is changed
+              valueFrom: {secretKeyRef: {name: ringcache, key: users, optional: true}}
           volumeMounts:
-            - {name: members, mountPath: /etc/ringcache, readOnly: true}
+            - {name: members, mountPath: /etc/cluster, readOnly: true} # /etc/ringcache has the file of the image
       volumes:
         - name: members
           configMap: {name: ringcache}

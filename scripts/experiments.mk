@@ -92,7 +92,7 @@ console-test: console build ## the console under faults, with axe (needs npm), a
 console-picture: build ## the README's pictures: dev --demo on ports 7001-7004, and a node that joins
 	go test -C internal/ops/console/web -count=1 -v -run='^TestPictureOfAJoin$$' . -ringcache $(CURDIR)/bin/ringcache -picture $(CURDIR)/docs/start/join
 
-.PHONY: try-modules try-packages try-chart try-alerts
+.PHONY: try-modules try-packages try-chart try-rollouts try-alerts
 
 try-modules: ## go get and build each public module of the last commit, from a local clone
 	scripts/try-modules.sh
@@ -101,8 +101,11 @@ try-packages: ## after make dist, as root: the packages in empty roots and under
 	deploy/try-packages.sh
 	deploy/try-systemd.sh $(ARGS)
 
-try-chart: ## after make dist, as root: the chart and the manifest against a kube-apiserver of their own
-	go test -C deploy -count=1 -timeout 30m -v -exec 'unshare --net' -run '^TestChart' . -try $(ARGS)
+try-chart: ## after make dist, as root: the chart and the manifest under real kubelets, 45 minutes (ARGS='-run Chart.*/password')
+	deploy/try-chart.sh $(ARGS)
+
+try-rollouts: ## after make dist, as root: rollouts and a change of the password, on hosts and by the Compose files
+	go test -C deploy -count=1 -timeout 30m -v -exec 'unshare --net' -run '^TestRollouts' . -try $(ARGS)
 
 try-alerts: build ## promtool's tests, a drill for each alert, and the dashboard's queries in Prometheus
 	promtool test rules deploy/testdata/alerts_test.yaml

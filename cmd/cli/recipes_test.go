@@ -122,7 +122,7 @@ func TestRecipesOfTheManualDifferedFromEachOther(t *testing.T) {
 		"docs/start/install.md":       {"ringcache.yaml", "proxy.yaml"},
 		"docs/start/quickstart.md":    {"ringcache.yaml"},
 		"docs/start/quickstart.zh.md": {"ringcache.yaml"},
-		"docs/start/containers.md":    {"helm-values.yaml"},
+		"docs/start/containers.md":    {"helm-values.yaml", "helm-volumes.yaml"},
 	} {
 		for _, file := range files {
 			contains(t, readRecipe(t, page), "/production/"+file)
@@ -145,6 +145,13 @@ func TestKubernetesRecipesHaveTheProductionSettings(t *testing.T) {
 	}
 	parseRecipe(t, readRecipe(t, "deploy/production/helm-values.yaml"), &values)
 
+	var volumes struct{ Config map[string]string }
+	parseRecipe(t, readRecipe(t, "deploy/production/helm-volumes.yaml"), &volumes)
+	if values.Config["await-members"] != "" {
+		t.Error("await-members does nothing for pods without volumes, so it belongs into helm-volumes.yaml")
+	}
+	maps.Copy(values.Config, volumes.Config)
+
 	chart := []string{"serve", "--profile", values.Profile}
 	for key, value := range values.Config {
 		chart = append(chart, "--"+key, value)
@@ -155,9 +162,11 @@ func TestKubernetesRecipesHaveTheProductionSettings(t *testing.T) {
 	parseRecipe(t, regexp.MustCompile(`args: (.*)`).FindStringSubmatch(manifest)[1], &args)
 	args = append(args, "--proxy-addr", ":6379") // it is among the manifest's variables, as checked below
 
-	for recipe, argv := range map[string][]string{"the chart": chart, "the manifest": args} {
-		wantProduction(t, recipe, "serve", settingsOf(t, secretsOfARecipe, append([]string{"ringcache"}, argv...)...), placeKeys...)
+	settings := func(argv []string) map[string]string {
+		return settingsOf(t, secretsOfARecipe, append([]string{"ringcache"}, argv...)...)
 	}
+	wantProduction(t, "the chart", "serve", settings(chart), placeKeys...)
+	wantProduction(t, "the manifest", "serve", settings(args), append([]string{"await-members"}, placeKeys...)...) // it has no volumes
 	if values.Config["proxy-addr"] != ":6379" || !strings.Contains(manifest, "  - {name: RINGCACHE_PROXY_ADDR") {
 		t.Error("a recipe has no address for clients without cluster support")
 	}

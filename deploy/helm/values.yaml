@@ -1,5 +1,5 @@
 # production gives replicas, and sessions that are not evicted. Keys in config win over it. Install a new
-# cluster with deploy/production/helm-values.yaml, which sets it: see docs/operate/production.md.
+# cluster with deploy/production/helm-values.yaml, which sets it, and helm-volumes.yaml: see docs/start/containers.md.
 profile: ""
 
 # The number of nodes.
@@ -27,8 +27,9 @@ config: {}
 rolloutPauseSeconds: null
 
 # A Secret with the keys "secret" (between nodes, 16 bytes or more) and "password" (for clients).
-# If empty, the chart generates one and keeps it across upgrades. Set it if you deploy with
-# `helm template` or Argo CD, which would generate new values every time.
+# If empty, the chart generates one, which stays until you delete it. Set it if you deploy with
+# `helm template` or Argo CD, which would generate new values every time. Either Secret may also have
+# the key "users", for the setting of that name; docs/operate/security.md changes the password with it.
 existingSecret: ""
 
 # A Secret with tls.crt, tls.key and ca.crt turns on mutual TLS. Its certificate must be valid for
@@ -36,8 +37,8 @@ existingSecret: ""
 tlsSecret: ""
 
 # A Secret with the key "secret", the same in all linked clusters. It allows cluster links, which
-# also need tlsSecret and networkPolicy.twins. The pods keep no files, so give the twin a DNS name
-# that leads to them: after all have restarted, it gives them their link back.
+# also need tlsSecret and networkPolicy.twins. Without persistence, give the twin a DNS name
+# that leads to the pods: after all have restarted, it gives them their link back.
 # With the profile, set config.after-crash to fade, or the pods do not start.
 linkSecret: ""
 
@@ -45,6 +46,15 @@ linkSecret: ""
 resources:
   requests: {cpu: 500m}
   limits: {memory: 2Gi}
+
+# A volume for each pod, as its data-dir. Without, a rollout of a full cache loses about a third of the keys,
+# and a stop of all pods loses all. No plain upgrade can change enabled, size or storageClass: see
+# docs/start/containers.md. The claims stay after a scale-in and an uninstall.
+persistence:
+  enabled: false
+  size: 2Gi # the memory limit is enough
+  storageClass: "" # the cluster's default if empty
+  setGroup: true # gives the pods the fsGroup 65532; turn it off where the platform assigns one, as OpenShift does
 
 networkPolicy:
   enabled: true
@@ -79,6 +89,6 @@ nodeSelector: {}
 affinity: {}
 tolerations: []
 topologySpreadConstraints: [] # by zone and host name if empty
-extraEnv: [] # for further secrets, such as RINGCACHE_USERS
+extraEnv: [] # for further secrets, such as RINGCACHE_ACCEPTED_SECRETS
 extraVolumes: []
 extraVolumeMounts: []

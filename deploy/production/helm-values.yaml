@@ -1,8 +1,8 @@
 # The settings of ringcache.yaml as values of the chart, which chooses addresses and memory itself.
+# The pods keep no files unless you add helm-volumes.yaml.
 profile: production
 config:
   max-value: 4mb
-  await-members: 20s
   on-message-gap: close
   pubsub-counts: all
   # Each pod is also a proxy, so the service has one address for any Redis client.

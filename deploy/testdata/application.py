@@ -1,6 +1,7 @@
 """Writes and reads at HOST:6379 until its standard input ends, as a client that reconnects once."""
 
 import json
+import os
 import select
 import sys
 import time
@@ -17,7 +18,7 @@ def main(host: str, password: str) -> None:
     failures: list[str] = []
 
     while not select.select([sys.stdin], [], [], 0.005)[0]:
-        key = f"sess:{calls % 100}"
+        key = f"sess:{os.getpid()}:{calls % 100}"
         value = str(calls).encode()
         calls += 2
         try:
@@ -28,7 +29,7 @@ def main(host: str, password: str) -> None:
         except redis.RedisError as error:
             failures.append(f"{time.strftime('%X')} {error!r}")
 
-    cache.delete(*(f"sess:{i}" for i in range(100)))
+    cache.delete(*(f"sess:{os.getpid()}:{i}" for i in range(100)))
     print(json.dumps({"calls": calls, "failures": failures}))
 
 

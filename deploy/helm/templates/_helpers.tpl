@@ -13,6 +13,16 @@ app.kubernetes.io/name: ringcache
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* The pod of `helm test` has other labels, or the services would lead to it. */}}
+{{- define "ringcache.testSelector" -}}
+app.kubernetes.io/name: ringcache-test
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "ringcache.image" -}}
+"{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | toJson | trimAll "\"" }}"
+{{- end }}
+
 {{/* All metadata but the name. It ends within the labels, so that more can follow. */}}
 {{- define "ringcache.metadata" -}}
 namespace: {{ .Release.Namespace | quote }}
@@ -52,6 +62,18 @@ labels:
     {{- fail "config.single makes each pod a cache of its own; set replicaCount to 1" -}}
   {{- end -}}
   {{- $_ := unset $config "discovery" -}}
+{{- end -}}
+{{- toYaml $config -}}
+{{- end }}
+
+{{/* The settings that release 0.2.0 knows. It refuses a file with any other. */}}
+{{- define "ringcache.earlierConfig" -}}
+{{- $known := .Files.Lines "keys-0.2.0.txt" -}}
+{{- $config := include "ringcache.config" . | fromYaml -}}
+{{- range $key := keys $config -}}
+  {{- if not (has $key $known) -}}
+    {{- $_ := unset $config $key -}}
+  {{- end -}}
 {{- end -}}
 {{- toYaml $config -}}
 {{- end }}

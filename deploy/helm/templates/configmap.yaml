@@ -4,7 +4,8 @@ metadata:
   name: {{ include "ringcache.name" . }}
   {{- include "ringcache.metadata" . | nindent 2 }}
 data:
-  # Running pods read this again. It is not in their checksum, so scaling restarts none of them.
+  # Running pods read this again. It is not in their template, so scaling restarts none of them.
   members: {{ int .Values.replicaCount | quote }}
+  # Only pods of the chart 0.2.0 read this, if they restart during an upgrade. Later ones carry their own file.
   ringcache.yaml: |
-    {{- include "ringcache.config" . | nindent 4 }}
+    {{- include "ringcache.earlierConfig" . | nindent 4 }}

@@ -15,6 +15,11 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "ringcache.selector" . | nindent 14 }}
+    - ports: [{port: 7001}{{ with (include "ringcache.proxyPorts" $ | fromYaml).proxy }}, {port: {{ . }}}{{ end }}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "ringcache.testSelector" . | nindent 14 }}
     {{- with .Values.networkPolicy.clients }}
     - ports: [{port: 7001}{{ range include "ringcache.proxyPorts" $ | fromYaml }}, {port: {{ . }}}{{ end }}]
       from:

@@ -1,3 +1,6 @@
+{{- /* After --reuse-values, a value that an earlier chart lacked is missing. */}}
+{{- $volume := .Values.persistence | default dict }}
+{{- $config := .Values.config | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -17,14 +20,19 @@ spec:
       labels:
         {{- merge (include "ringcache.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        {{- merge (dict "checksum/config" (include "ringcache.config" . | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
+        {{- /* In the pod itself, so that one which restarts during an upgrade keeps the settings of its revision. */}}
+        {{- merge (dict "ringcache/config" (include "ringcache.config" . | printf "%s\n")) .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       # SIGTERM starts the drain, so no hook is needed.
       terminationGracePeriodSeconds: {{ include "ringcache.grace" . }}
       automountServiceAccountToken: false
       enableServiceLinks: false
+      {{- $security := deepCopy (.Values.podSecurityContext | default dict) }}
+      {{- if and $volume.enabled (ne (toString $volume.setGroup) "false") }}
+      {{- $security = merge $security (dict "fsGroup" 65532 "fsGroupChangePolicy" "OnRootMismatch") }}
+      {{- end }}
       securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+        {{- toYaml $security | nindent 8 }}
       {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" }}
       {{- with get $.Values $key }}
       {{- dict $key . | toYaml | nindent 6 }}
@@ -50,7 +58,7 @@ spec:
       {{- end }}
       containers:
         - name: ringcache
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | toJson | trimAll "\"" }}"
+          image: {{ include "ringcache.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [serve, --config, /etc/ringcache/ringcache.yaml]
           terminationMessagePolicy: FallbackToLogsOnError
@@ -70,8 +78,16 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: secret}}
             - name: RINGCACHE_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: password}}
-            {{- if and (ne (toString .Values.expectMembers) "false") (kindIs "invalid" (index (.Values.config | default dict) "expected-members")) }}
-            # This is not in the file, which pods of an earlier release also get during an upgrade, and would refuse.
+            {{- if not (regexMatch `"name":"RINGCACHE_USERS(_FILE)?"` (toJson .Values.extraEnv)) }}
+            - name: RINGCACHE_USERS
+              valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: users, optional: true}}
+            {{- end }}
+            # These are not in the file, from which that for pods of an earlier chart is made.
+            {{- if and $volume.enabled (not (get $config "data-dir")) }}
+            - name: RINGCACHE_DATA_DIR
+              value: /data
+            {{- end }}
+            {{- if and (ne (toString .Values.expectMembers) "false") (kindIs "invalid" (index $config "expected-members")) }}
             - name: RINGCACHE_EXPECTED_MEMBERS
               value: file:/etc/ringcache/members
             {{- end }}
@@ -106,6 +122,9 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: config, mountPath: /etc/ringcache, readOnly: true}
+            {{- if $volume.enabled }}
+            - {name: data, mountPath: {{ get $config "data-dir" | default "/data" | quote }}}
+            {{- end }}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
@@ -114,7 +133,14 @@ spec:
             {{- end }}
       volumes:
         - name: config
-          configMap: {name: {{ include "ringcache.name" . }}}
+          projected:
+            sources:
+              - downwardAPI:
+                  items:
+                    - {path: ringcache.yaml, fieldRef: {fieldPath: "metadata.annotations['ringcache/config']"}}
+              - configMap:
+                  name: {{ include "ringcache.name" . }}
+                  items: [{key: members, path: members}]
         {{- with .Values.tlsSecret }}
         - name: tls
           secret: {secretName: {{ quote . }}}
@@ -122,3 +148,18 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+  {{- if $volume.enabled }}
+  # No upgrade may change this, so it has no label with a version.
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $volume.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ $volume.size | default "2Gi" | quote }}}
+  {{- end }}

@@ -24,6 +24,11 @@ run 'kubectl create secret'
 says 'secret=[0-9a-f]{64}' 'password=[0-9a-f]{64}' 'kind: StatefulSet' "image: $image:[0-9]"
 grep -q 'key: secret' "$output"
 grep -q 'key: password' "$output"
+not_run 'helm uninstall' 'there is no Kubernetes; make try-chart runs it'
+not_run 'for pod in' 'likewise'
+not_run 'persistence.enabled=false' 'likewise'
+page docs/operate/security.md
+not_run 'kubectl patch secret' 'likewise'
 
 page docs/develop/sdk.md
 not_run 'go get github.com' 'it needs a published module; make try-modules gets each from a local clone'

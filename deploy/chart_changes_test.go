@@ -1,0 +1,108 @@
+package deploy
+
+import (
+	"fmt"
+	"strings"
+)
+
+func tryUpgrade(r *release) {
+	r.provide("")
+	r.run("helm install ringcache %s/earlier/dist/ringcache-0.2.0.tgz --wait %s --set config.await-members=20s", *work, withoutVolumes+small)
+	password := r.password()
+	v := r.visit("ringcache")
+	v.fill(20)
+
+	const values = withoutVolumes + small + " --set existingSecret=ringcache"
+	for _, chart := range []string{"0.2.0", "this chart"} {
+		r.helm(values + " --set config.maxvalue=8mb")
+		r.await("the first new pod refuses the setting", func() bool {
+			return strings.Contains(r.field(2, ".status.containerStatuses[0].lastState.terminated.message"), "maxvalue")
+		})
+		v.expect("a misspelt setting", closedConnections)
+
+		// A kubelet renews the files of a pod that changes, and otherwise only after a minute.
+		r.run("kubectl annotate pod ringcache-0 renew=files")
+		v.expect("the renewal of files", nothing)
+		r.crash(0)
+		v.expect("a crash of a pod of "+chart, aCrash)
+
+		r.helm(values)
+		r.rolledOut(3)
+		v.expect("the corrected upgrade from "+chart, closedConnections)
+		if r.password() != password {
+			r.t.Fatal("the generated Secret must outlive existingSecret")
+		}
+	}
+
+	if _, err := r.try("helm upgrade ringcache dist/ringcache-*.tgz --reuse-values %s", withVolumes); err == nil {
+		r.t.Error("the guide says that Kubernetes refuses to add claims, but it has not")
+	}
+	r.paste("for pod in")
+	r.rolledOut(3)
+	v.expect("adding volumes", closedConnections)
+
+	r.replace(0, 1, 2)
+	v.expect("deleting all pods", failedCalls)
+
+	r.paste("persistence.enabled=false")
+	r.rolledOut(3)
+	v.expect("removing the volumes", closedConnections)
+	r.run("helm test ringcache")
+}
+
+func tryPassword(r *release) {
+	const next = "the-next-password"
+
+	r.provide("")
+	r.install(small + " --wait")
+	old := r.password()
+	v := r.visit("ringcache")
+	v.fill(20)
+
+	recipe := commands(r.t, "../docs/operate/security.md", "kubectl patch secret")
+	deploy := fmt.Sprintf("printf $new >%s/next; mv %[1]s/next %[1]s/password #", v.dir)
+	r.run("%s", strings.NewReplacer("$(openssl rand -hex 32)", next, "# Move", deploy).Replace(recipe))
+	r.rolledOut(3)
+	v.expect("changing the password", closedConnections)
+
+	if _, err := r.try("kubectl exec ringcache-0 -- /ringcache redis-cli -e -h ringcache -a %s ping", old); err == nil {
+		r.t.Error("the old password must be refused at the end")
+	}
+	r.helm("--reuse-values --wait")
+	r.run("helm test ringcache")
+	if r.password() != next {
+		r.t.Error("an upgrade must keep the new password")
+	}
+
+	r.run("kubectl patch secret ringcache -p 'stringData: {password: without-the-first-step}'")
+	r.replace(2)
+	r.awaitFinding("password_refused")
+}
+
+func tryTLS(r *release) {
+	r.run("kubectl create secret generic ringcache --from-literal=secret=sixteen-bytes-or-more --from-literal=password=given")
+	r.run("kubectl create secret generic certs --from-file %s", certificate(r.t))
+	r.helm(small + " --wait --set replicaCount=2,existingSecret=ringcache,tlsSecret=certs,config.replicas=1")
+	r.run("helm test ringcache")
+
+	const client = "kubectl exec -i ringcache-0 -- /ringcache redis-cli -e -c -p 7001 -a given --tls --cacert /tls/ca.crt --cert /tls/tls.crt --key /tls/tls.key"
+	r.run("seq -f 'set key:%%g value' 200 | %s", client)
+	r.run("kubectl rollout restart statefulset ringcache")
+	r.rolledOut(2)
+
+	if found := strings.Count(r.run("seq -f 'get key:%%g' 200 | %s", client), "value"); found != 200 {
+		r.t.Errorf("%d keys are left after a rollout, want all 200", found)
+	}
+}
+
+func tryManifest(r *release) {
+	image := r.run("helm template dist/ringcache-*.tgz -s templates/statefulset.yaml | sed -n 's/ *image: //p'")
+	r.paste("kubectl create secret", "${image}:"+strings.TrimSpace(read(r.t, "../VERSION")), strings.Trim(image, `"`),
+		"| kubectl apply", "| sed 's/pause=60s/pause=2s/; s/2Gi/192Mi/; s/500m/100m/' | kubectl apply --warnings-as-errors")
+	r.rolledOut(3)
+	v := r.visit("ringcache-proxy")
+
+	r.run("kubectl rollout restart statefulset ringcache")
+	r.rolledOut(3)
+	v.expect("a rollout", closedConnections)
+}
