@@ -109,9 +109,9 @@ func TestEveryGuardHasAColumn(t *testing.T) {
 		}
 	}
 
-	notGuards := []string{"d.guards.Imports.Open", "r.putOff", "d.run", "tx.Unlock"}
+	notGuards := []string{"d.guards.Imports.Open", "r.putOff", "r.cmd.ID.Is", "tx.Spans", "d.run", "tx.Unlock"}
 	for _, call := range callsIn(t, ".")["runLocked"] {
-		if !slices.Contains(notGuards, call) && !slices.Contains(known, strings.TrimPrefix(call, "d.")) {
+		if name := call[strings.LastIndex(call, ".")+1:]; !slices.Contains(notGuards, call) && !slices.Contains(known, name) {
 			t.Errorf("runLocked calls %s, which needs an entry in guards, and a column in the table", call)
 		}
 	}

@@ -20,7 +20,7 @@
 //	        v
 //	+- runLocked --------------------------------------------------------------------+
 //	|  importKeys    keys that are still at the previous owner: fetch them, unlocked |
-//	|  Refuses       a write while the cluster stops: CLUSTERDOWN                    |
+//	|  refuseWrite   a write while the cluster stops: CLUSTERDOWN                    |
 //	|  overtakes     a write from before a standstill: ask who served meanwhile      |
 //	|  refusesMiss   a miss of a session while all nodes start: RCSTARTING           |
 //	|  runProtected  the stampede rules, before and after the handler                |

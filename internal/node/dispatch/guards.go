@@ -25,11 +25,13 @@ func (d *Dispatcher) runLocked(r *request, tx *engine.Txn) outcome {
 	r.onLoop = !r.mayWait
 
 	switch {
-	case d.Refuses(r.cmd, r.w):
+	case d.guards.Stopping() && refuseWrite(r.cmd, r.w):
 	case d.overtakes(r):
 		result = r.putOff()
 	case d.refusesMiss(r, tx):
-	case d.underRules(r, tx):
+	case r.onCopy: // only the owner knows who is loading a key
+		d.run(r, tx)
+	case d.guards.Rules.Concerns(r.slot, r.cmd.ID), r.cmd.ID.Is(command.Script), tx.Spans():
 		d.runProtected(r, tx)
 	default:
 		d.run(r, tx)

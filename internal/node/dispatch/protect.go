@@ -140,12 +140,6 @@ func (d *Dispatcher) getRuled(rule *protect.Rule, s Session, slot uint16, key []
 	return true
 }
 
-// underRules tells whether a request may matter to the stampede rules. A replica leaves them to the owner, which
-// alone knows who is loading a key.
-func (d *Dispatcher) underRules(r *request, tx *engine.Txn) bool {
-	return (d.guards.Rules.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) || tx.Spans()) && !r.onCopy
-}
-
 // runProtected is run for a command that is no part of a transaction.
 func (d *Dispatcher) runProtected(r *request, tx *engine.Txn) {
 	q := protect.Read{Reading: protection.Exempt}
