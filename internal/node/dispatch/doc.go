@@ -3,19 +3,19 @@
 //
 // # The way of a request
 //
-//	  a client               a peer                 this process
-//	  the server checks its  the sender has         Enter checks for
-//	  user and a standstill  checked the user       a standstill
-//	        |                    |                      |
-//	      Exec               forwarded               Pass.Do    ResumeRead: a read
-//	        |                    |                      |        |  that has waited
-//	      route <----------------|----------------------+--------+
-//	        |                    |
-//	        +--------------------+--------------> elsewhere, if the slot is not served here:
-//	        |                                     MOVED, ASK, forward, wait, or answerFromCopy
-//	        v                                                                       |
-//	  the lock of one slot (lockAndRun), of several (runSpanning,                   |
-//	  trySpanning), of all (runWide), or of a replica <-----------------------------+
+//	  a client: the server has       this process: Enter has       a peer: its sender
+//	  checked user and standstill    checked for a standstill      has checked the user
+//	        |                             |                             |
+//	      Exec, ExecIn               Pass.Do, ResumeRead            forwarded
+//	        |                             |                             |
+//	      route <-------------------------+                             |
+//	        |                                                           |
+//	        +--> elsewhere, if the slot is not served here:             |
+//	        |    MOVED, ASK, forward, wait, or a replica                |
+//	        v                                     |                     |
+//	  the lock of a replica (answerFromCopy), <---+                     |
+//	  of one slot (lockAndRun), <---------------------------------------+
+//	  of several (runSpanning, trySpanning), or of all (runWide)
 //	        |
 //	        v
 //	+- runLocked --------------------------------------------------------------------+

@@ -57,7 +57,7 @@ func (d *Dispatcher) run(r *request, tx *engine.Txn) {
 	c.Trial = r.trial
 	c.OnLoop = r.onLoop
 	c.Long = &d.long
-	if r.script != nil && r.cmd.ID.Is(command.Script) && d.importing(r.slot) {
+	if r.script != nil && (r.cmd.ID.Is(command.Script) || r.cmd.Flags.Has(command.Write)) && d.importing(r.slot) {
 		c.Attempts = r.script.attempts
 	}
 	if s := r.session; s != nil {

@@ -187,6 +187,39 @@ func TestTransactionAroundAWaitingScriptRunsOnceAndInOrder(t *testing.T) {
 	})
 }
 
+func TestTransactionDrawsWhatItsDryRunHasDrawn(t *testing.T) {
+	const countLeft = "return redis.call('exists', unpack(redis.call('smembers', ARGV[1] .. 'tag')))"
+
+	withPages(t, nil, func(s *scene) {
+		c := s.dial()
+		c.do("MULTI; SRANDMEMBER $ktag; SPOP $ktag 990")
+		alone(c, countLeft)
+
+		if reply := c.do("EXEC"); !strings.HasSuffix(reply, " 10") {
+			t.Errorf("the reply ends in %q, want the 10 pages that are left", reply[max(len(reply)-150, 0):])
+		}
+	})
+}
+
+// A dry run cannot foresee everything. It touches the keys that it reads, and this script names a key by that.
+func TestQueuedScriptThatLacksAKeyAfterAllIsUndoneAndRefused(t *testing.T) {
+	const script = countRun + `local page = ARGV[1] .. (redis.call('object', 'idletime', ARGV[1] .. 'warm') > 5 and 1 or 2)
+		if redis.call('exists', ARGV[1] .. 1) == 1 then redis.call('get', ARGV[1] .. 'warm') end
+		return redis.call('get', page)`
+
+	withPages(t, nil, func(s *scene) {
+		time.Sleep(10 * time.Second)
+		c := s.dial()
+		c.do("MULTI; INCR $kbeside")
+		alone(c, script)
+
+		if reply := c.do("EXEC"); !strings.HasPrefix(reply, "1 -TRYAGAIN slot") {
+			t.Errorf("got %q, want the INCR to have run and the script to be refused", reply)
+		}
+		c.want("GET $kruns", "0")
+	})
+}
+
 // operations is an engine.Listener that lists what it hears.
 type operations struct{ heard []string }
 

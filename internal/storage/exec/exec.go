@@ -57,8 +57,8 @@ type Call struct {
 	// Omitted is set by a script that has called a command which only Redis's scripts have, even if it
 	// has caught the error.
 	Omitted string
-	// Attempts is set for a script while its slot is imported. If it has met keys that may still be at the
-	// previous owner, it gives up, and Lacking has their names (package dbkey).
+	// Attempts is set for a script while its slot is imported, and for the writes of its transaction. If the script
+	// has met keys that may still be at the previous owner, it gives up, and Lacking has their names (package dbkey).
 	Attempts *Attempts
 	Lacking  [][]byte
 	// MayWiden says that the caller can run a script again under a hold of all shards. WantsAll asks

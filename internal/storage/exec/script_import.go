@@ -197,6 +197,11 @@ func (r *Script) noteLacking(c *Call) bool {
 		if _, known := a.lacking[string(name)]; !known {
 			a.lacking[string(name)] = struct{}{}
 			a.lackingBytes += len(name) + lackingOverhead
+
+			// The change log takes a miss of a writer for an attempted change, unless the undo log holds it back.
+			// If that has no room, a merge removes a key that it could have kept, which is safe.
+			_ = r.undo.Save(c.Tx.SelectName(name))
+			c.Tx.Select(c.DB)
 		}
 	}
 
@@ -256,7 +261,6 @@ func (c *Call) runDry() {
 	case id.Is(command.Script), id == command.ScriptLoad: // it does no harm to load one twice
 		Run(c)
 	case c.Cmd.Flags.Has(command.Write) && c.Cmd.HasKeys(c.Args):
-		c.Attempts = nil // as in the real run, it leaves their random numbers to the scripts
 		c.Tx.Select(c.DB)
 
 		writer := Script{inner: *c, undo: a.dryRun}

@@ -43,6 +43,7 @@ func newImportingSlot(t *testing.T, values int) importingSlot {
 			t.Fatal(err)
 		}
 	}
+	eng.TrackChanges()
 	eng.OpenWindow(slot, engine.MaxWindowKeys)
 
 	return importingSlot{t, eng}
@@ -96,6 +97,15 @@ func TestAttemptCollectsEveryKeyThatItLacksOnce(t *testing.T) {
 
 	if _, lacking := s.attempt("DEL {k}c {k}overwritten"); len(lacking) != 2 {
 		t.Errorf("the next attempt lacks %q, want both keys: writes that were undone must not keep them out", lacking)
+	}
+}
+
+func TestAttemptThatIsUndoneLogsNoChange(t *testing.T) {
+	s := newImportingSlot(t, 0)
+
+	s.attempt("SET {k}written v\nGET {k}read\nEXPIRE {k}renewed 60")
+	if listed := s.eng.ListedIn(ring.SlotString("{k}")); listed != 0 {
+		t.Errorf("the change log lists %d keys, want none", listed)
 	}
 }
 
