@@ -44,6 +44,8 @@ type trip struct {
 const (
 	// slowSource is how long the previous owner takes to answer a command that a proxy has to repeat.
 	slowSource = 300 * time.Millisecond
+	// longEnough is more than such a command waits for a key that it can do without.
+	longEnough = 30 * time.Millisecond
 	// firstWait is how long the first reader waits under stampedeRule, before it is sent to the database too.
 	firstWait    = 2 * time.Second
 	stampedeRule = "collapse=4s holdoff=2s"
@@ -175,10 +177,18 @@ func slowDownSource(tr *trip) {
 // repeats sends a command as a proxy does. The request is the repetition that has waited for its key long enough.
 func repeats(command string) func(*trip) string {
 	return func(tr *trip) string {
+		// However long it is held up, the key must then have been on its way for that long again.
+		holdUp := tr.admitted
+		tr.admitted = func() {
+			holdUp()
+			tr.dialAt("b:7001", respclient.Options{}).do("CLIENT CAPA tryagain; GET $k")
+			time.Sleep(longEnough)
+		}
+
 		c := tr.connect()
 		reply := c.do("CLIENT CAPA tryagain poll; " + command)
 		if strings.HasPrefix(reply, "-TRYAGAIN") {
-			time.Sleep(30 * time.Millisecond)
+			time.Sleep(longEnough)
 			reply = tr.last(c, command)
 		}
 
@@ -216,15 +226,16 @@ func parks(command string) func(*trip) string {
 	}
 }
 
-// removeSilently deletes the key at its owner, without a rule hearing of it.
+// removeSilently deletes the key where it is, without a rule or an import hearing of it.
 func (tr *trip) removeSilently() {
-	for _, name := range []string{"a", "b"} {
-		if name == "b" || !tr.single {
-			tx := tr.Get(name).Node.Engine().LockAny(ring.SlotString(tr.key))
-			tx.Invalidate([]byte(tr.key))
-			tx.Unlock()
-		}
+	holder := tr.b
+	if tr.importing {
+		holder = tr.Get("a").Node
 	}
+
+	tx := holder.Engine().LockAny(ring.SlotString(tr.key))
+	defer tx.Unlock()
+	tx.Invalidate([]byte(tr.key))
 }
 
 // embedded takes a short path, if there is one, and then Do, as the node's own methods do.
