@@ -73,7 +73,7 @@ func (d *displacer) standingOf(e *Engine, p *policy, a *Arrival) custom.Standing
 
 // reachOfProtected returns the highest rank that a protected entry of a saver may displace now.
 func (t *classTable) reachOfProtected(e *Engine) int {
-	if t.allowance.Left(e.ceiling.Load() - e.replicaLimit()) {
+	if t.allowance.Left(e.ceiling.Load()-e.replicaLimit(), e.KeepsReplicas()) {
 		return math.MaxInt
 	}
 

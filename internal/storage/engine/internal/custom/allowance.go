@@ -2,8 +2,12 @@ package custom
 
 import "sync/atomic"
 
-// allowedPart is the part of a node's own entries, as a divisor, that an Allowance gives up.
-const allowedPart = 40
+// The part of a node's own entries, as a divisor, that an Allowance gives up. Copies that make room cost
+// keys too: a hot entry without one has to move in the next restart, and displaces a cold one.
+const (
+	allowedPart      = 40
+	partBesideCopies = 128
+)
 
 // Allowance bounds what a node evicts for the protected entries of members that restart. Those entries go back
 // soon and leave a hole, while the evicted ones are gone for good. The zero value has spent nothing.
@@ -14,7 +18,14 @@ type Allowance struct {
 }
 
 // Left reports whether more may be evicted from a node whose own entries may take so many bytes.
-func (a *Allowance) Left(memory int64) bool { return a.spent.Load() < memory/allowedPart }
+// keepsCopies says that the node has a share for copies, which makes room first.
+func (a *Allowance) Left(memory int64, keepsCopies bool) bool {
+	if keepsCopies {
+		return a.spent.Load() < memory/partBesideCopies
+	}
+
+	return a.spent.Load() < memory/allowedPart
+}
 
 // Spend counts bytes that were evicted.
 func (a *Allowance) Spend(bytes int64) { a.spent.Add(bytes) }

@@ -79,17 +79,21 @@ func TestAllowanceComesBackWithNewEntriesButNeverGrows(t *testing.T) {
 
 	a.Repay(5000)
 	a.Spend(999)
-	if !a.Left(memory) {
+	if !a.Left(memory, false) {
 		t.Error("nothing is left just below the bound")
 	}
 
+	if a.Left(memory, true) {
+		t.Error("as much is allowed beside copies, which make room too")
+	}
+
 	a.Spend(1)
-	if a.Left(memory) {
+	if a.Left(memory, false) {
 		t.Error("something is left at the bound, as if entries from before had counted")
 	}
 
 	a.Repay(1)
-	if !a.Left(memory) {
+	if !a.Left(memory, false) {
 		t.Error("a new entry has given nothing back")
 	}
 }
