@@ -7,7 +7,7 @@ func (s *shard) classify(w *write, now int64) int {
 	b := s.e.newBatch()
 	defer s.e.freeBatch(b)
 	b.bytes = append(b.bytes[:0], w.key...) // a copy: the caller's key would have to be on the heap
-	return s.e.classes.custom.Class(eviction.Write{Key: b.bytes, Size: w.plainSize(), Deadline: w.deadline, Now: now})
+	return s.e.classes.custom.Class(&eviction.Write{Key: b.bytes, Size: w.plainSize(), Deadline: w.deadline, Now: now})
 }
 
 // segment returns the part of a segment's description that is the same for all. One choice among segments
@@ -58,7 +58,7 @@ func (s *shard) lowestScored(d *eviction.Segment, withEntries bool) (best uint32
 		}
 
 		s.describe(d, g)
-		if v := s.e.classes.custom.Score(*d); best == 0 || v < low || (v == low && g.born < s.segs[best].born) {
+		if v := s.e.classes.custom.Score(d); best == 0 || v < low || (v == low && g.born < s.segs[best].born) {
 			best = uint32(id)
 			low = v
 		}
@@ -92,7 +92,7 @@ func (s *shard) ask(l loc, r record, lane int, now int64, round int) (to int, st
 	}
 	entry := s.describeRecord(r, s.classAt(l), now)
 	entry.Pressure = round
-	switch v := s.e.classes.custom.Judge(entry); {
+	switch v := s.e.classes.custom.Judge(&entry); {
 	case v == eviction.Demote && lane >= buckets:
 		return lane - buckets, true
 	case v == eviction.Keep || v == eviction.Demote:

@@ -14,7 +14,8 @@ import (
 	"github.com/ringcache/ringcache/eviction"
 )
 
-// Policy is an eviction.Policy whose methods do not panic.
+// Policy calls an eviction.Policy, and does not panic. Each eviction calls it many times, so it copies
+// its large arguments only once, and calls recover only if a method has not returned.
 type Policy struct {
 	own    eviction.Policy
 	panics atomic.Int64
@@ -32,34 +33,53 @@ type Panic struct {
 func Guard(own eviction.Policy) *Policy { return &Policy{own: own} }
 
 // Class returns a class within the limits, and 0 after a panic.
-func (p *Policy) Class(w eviction.Write) int {
-	defer p.recover("Class")
+func (p *Policy) Class(w *eviction.Write) (class int) {
+	returned := false
+	defer func() {
+		if !returned {
+			p.note("Class", recover())
+		}
+	}()
 
-	return max(0, min(p.own.Class(w), eviction.MaxClasses-1))
+	class = max(0, min(p.own.Class(*w), eviction.MaxClasses-1))
+	returned = true
+
+	return class
 }
 
 // Score returns the lowest of all scores after a panic.
-func (p *Policy) Score(g eviction.Segment) (score int64) {
+func (p *Policy) Score(g *eviction.Segment) (score int64) {
 	score = math.MinInt64
-	defer p.recover("Score")
+	returned := false
+	defer func() {
+		if !returned {
+			p.note("Score", recover())
+		}
+	}()
 
-	return p.own.Score(g)
+	score = p.own.Score(*g)
+	returned = true
+
+	return score
 }
 
 // Judge returns Drop after a panic.
-func (p *Policy) Judge(r eviction.Record) eviction.Verdict {
-	defer p.recover("Judge")
+func (p *Policy) Judge(r *eviction.Record) (verdict eviction.Verdict) {
+	returned := false
+	defer func() {
+		if !returned {
+			p.note("Judge", recover())
+		}
+	}()
 
-	return p.own.Judge(r)
+	verdict = p.own.Judge(*r)
+	returned = true
+
+	return verdict
 }
 
-// recover must be deferred. It only notes the first panic, since its caller holds a lock and must not write a log.
-func (p *Policy) recover(method string) {
-	value := recover()
-	if value == nil {
-		return
-	}
-
+// note counts a panic. It only keeps the first, since its caller holds a lock and must not write a log.
+func (p *Policy) note(method string, value any) {
 	if p.panics.Add(1) == 1 {
 		p.first.Store(&Panic{Method: method, Value: fmt.Sprint(value), Stack: string(debug.Stack())})
 	}
@@ -86,19 +106,19 @@ const (
 func (p *Policy) StandingOf(g, victim eviction.Segment) Standing {
 	g.Age = victim.Age
 
-	return Standing(cmp.Compare(p.Score(g), p.Score(victim)))
+	return Standing(cmp.Compare(p.Score(&g), p.Score(&victim)))
 }
 
 // KeepsUnread reports whether the policy would keep an entry even after its reads were used up.
 func (p *Policy) KeepsUnread(r eviction.Record) bool {
 	r.Reads = 0
 
-	return p.Judge(r) == eviction.Keep
+	return p.Judge(&r) == eviction.Keep
 }
 
 // StandingOfEntry is StandingOf for an entry that is in no segment yet. The policy gives r its Class.
 func (p *Policy) StandingOfEntry(r eviction.Record, victim eviction.Segment) Standing {
-	r.Class = p.Class(eviction.Write{Key: r.Key, Size: r.Size, Deadline: r.Deadline, Now: r.Now})
+	r.Class = p.Class(&eviction.Write{Key: r.Key, Size: r.Size, Deadline: r.Deadline, Now: r.Now})
 
 	g := victim
 	g.Class = r.Class

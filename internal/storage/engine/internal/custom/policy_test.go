@@ -22,9 +22,9 @@ func (r rules) Judge(e eviction.Record) eviction.Verdict { return r.judge(e) }
 func TestPanicsAreCountedAndTheFirstIsKeptWithItsStack(t *testing.T) {
 	p := Guard(rules{})
 
-	score := p.Score(eviction.Segment{})
-	class := p.Class(eviction.Write{})
-	verdict := p.Judge(eviction.Record{})
+	score := p.Score(&eviction.Segment{})
+	class := p.Class(&eviction.Write{})
+	verdict := p.Judge(&eviction.Record{})
 	if score != math.MinInt64 || class != 0 || verdict != eviction.Drop {
 		t.Errorf("the answers are %d, %d and %d; want the lowest score, class 0 and Drop", score, class, verdict)
 	}
@@ -35,7 +35,7 @@ func TestPanicsAreCountedAndTheFirstIsKeptWithItsStack(t *testing.T) {
 	}
 
 	p.ResetPanics()
-	p.Judge(eviction.Record{})
+	p.Judge(&eviction.Record{})
 	if count, first := p.Panics(); count != 1 || first.Method != "Judge" {
 		t.Errorf("after a reset there are %d panics, the first in %s; want one in Judge", count, first.Method)
 	}
