@@ -25,6 +25,6 @@ run 'docker build' GOARCH=amd64 "GOARCH=$(go env GOARCH)"
 says "image.tag=$tag"
 prints "\\+custom\\.${tag:0:7} " chroot "$root" /ringcache version
 
-background ../mycache/ringcache serve --policy costly-last
+background ./ringcache serve --policy costly-last
 listens 7001
 eventually prints "\\+custom\\.${tag:0:7}" ringcache cluster nodes
