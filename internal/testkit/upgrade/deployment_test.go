@@ -50,18 +50,24 @@ func deploy(t *testing.T, binary string) *deployment {
 	must(t, os.WriteFile(filepath.Join(d.vars["dir"], "trace"), []byte(strings.Repeat("1\n2\n3\n", 20)), 0o600))
 	must(t, os.WriteFile(filepath.Join(d.vars["dir"], "rules"), []byte("pay:* never\n"), 0o600))
 
+	// The slots follow from the IDs. With random ones, the plans of the tour would sometimes list no move.
+	for i, name := range []string{"node", "second"} {
+		dir := filepath.Join(d.vars["dir"], name)
+		must(t, os.Mkdir(dir, 0o700))
+		must(t, os.WriteFile(filepath.Join(dir, "node.id"), fmt.Appendf(nil, "%040d\n", i+1), 0o600))
+	}
+
 	// The transport is the one that every system has, so that a record holds on any machine.
 	const node = "--io std --link-secret the-secret-of-the-link --cluster-secret $secret --join-steps 1 --hold-down 1m "
 	d.vars["secret"] = clusterSecret
 	d.serve("node", node+"--zone a --admin $admin --admin-pprof --data-dir $dir/node --hotkey-sample 1 --cluster-slot-stats-enabled yes --slowlog-log-slower-than 0")
-	d.serve("second", node+"--zone b --seeds $node")
+	d.serve("second", node+"--zone b --seeds $node --data-dir $dir/second")
 	d.serve("twin", node+"--cluster-name twin")
 	d.serve("old", "--io std --single")
 	d.proxy("proxy", "--admin $proxy_admin --memcached-addr $memcached --near-cache 1mb")
 	d.proxy("mover", "--admin $mover_admin --old $old --old-password $password --step 2")
 	cluster(t, binary, d.vars["node"], "wait", "--healthy", "--nodes", "2", "--timeout", limit.String())
-	// Node IDs are random. Without this pin, the second node sometimes has all of the slots 0 to 99
-	// already, and the plan to pin them there lists no move.
+	// The records were made with this pin.
 	reply(t, d.vars["node"], "RING", "PIN", "0", d.vars["node"])
 	// Lists of what is being read would be empty at some moments and not at others.
 	first := d.vars["node"] // the tour adds to vars meanwhile
