@@ -54,7 +54,7 @@ sim-evictions: ## RUNS (1000) pauses and outages in simulation, beside memberlis
 sim-scale: ## clusters of SIZES (10,30,100,300) nodes in simulation, and what a View of up to 1000 costs
 	RINGCACHE_SIM_SCALE=1 RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimScale' -v ./internal/cluster/membership ./internal/node/introspect
 
-.PHONY: drill-matrix drill-returns drill-proxy drill-near rollout
+.PHONY: drill-matrix drill-returns drill-neighbours drill-proxy drill-near rollout
 
 drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older executable, ONLY=names)
 	scripts/drill-matrix.sh $(SETS)
@@ -63,6 +63,11 @@ drill-returns: $(if $(RINGCACHE),,build) ## renewed sessions and locks while mac
 	go build -C interop -o ../bin/ringcache-returns ./returns
 	@PATH=$$PATH:/usr/sbin:/sbin exec bin/ringcache-returns -ringcache $(or $(RINGCACHE),bin/ringcache) \
 		-seeds '$(or $(SEEDS),1)' -faults $(or $(FAULTS),10) -busy $(or $(BUSY),0) $(ARGS)
+
+drill-neighbours: $(if $(RINGCACHE),,build) ## drawn heavy clients beside quiet ones, on this build, two releases and Valkey, 15 s a case (VALKEY=PATH RINGCACHE=PATH ARGS='-cases 200')
+	go build -C interop -o ../bin/ringcache-neighbours ./neighbours
+	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && releases=$$(scripts/releases.sh) && \
+		exec bin/ringcache-neighbours -ringcache $(or $(RINGCACHE),bin/ringcache) -releases "$$releases" -valkey "$$valkey" $(ARGS)
 
 drill-proxy: ## real clients through the proxy; nodes added, drained, killed and frozen; restarts; memory
 	cd interop && RINGCACHE_LONG=1 go test -count=1 -v -run='^TestProxy' .
