@@ -92,6 +92,7 @@ func TestChartInKubernetes(t *testing.T) {
 		{"tls", tryTLS},
 		{"manifest", tryManifest},
 		{"volumes", tryVolumes},
+		{"stop", tryStopOfAll},
 		{"upgrade", tryUpgrade},
 		{"password", tryPassword},
 		{"late", tryLateAdmission},

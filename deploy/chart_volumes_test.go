@@ -129,6 +129,25 @@ func tryVolumes(r *release) {
 	}
 }
 
+// tryStopOfAll has a pause that would keep the service down for long if every pod took it.
+func tryStopOfAll(r *release) {
+	const pause = 90 * time.Second
+
+	r.provide("")
+	r.install(fmt.Sprintf("%s --wait --set rolloutPauseSeconds=%.0f", small, pause.Seconds()))
+	v := r.visit("ringcache")
+	v.fill(50)
+
+	began := time.Now()
+	r.replace(0, 1, 2)
+
+	last := lastFailure(v.expect("deleting all pods", failedCalls), began)
+	r.t.Logf("the last call failed after %v", last)
+	if last >= pause {
+		r.t.Error("one pod must be ready without the pause")
+	}
+}
+
 // whileCordoned keeps new pods Pending during a step.
 func (r *release) whileCordoned(step func()) {
 	r.run("kubectl cordon node{1,2,3}")
@@ -151,4 +170,10 @@ func tryWithoutStorageClass(r *release) {
 	r.provide("named")
 	r.install(small + " --wait --set persistence.storageClass=named")
 	r.run("helm test ringcache")
+
+	r.run("kubectl scale statefulset ringcache --replicas 2")
+	r.rolledOut(2)
+	if _, err := r.try("helm test ringcache"); err == nil {
+		r.t.Error("helm test must fail while a node is missing")
+	}
 }

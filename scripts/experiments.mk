@@ -106,7 +106,7 @@ try-packages: ## after make dist, as root: the packages in empty roots and under
 	deploy/try-packages.sh
 	deploy/try-systemd.sh $(ARGS)
 
-try-chart: ## after make dist, as root: the chart and the manifest under real kubelets, 45 minutes (ARGS='-run Chart.*/password')
+try-chart: ## after make dist, as root: the chart and the manifest under real kubelets, an hour (ARGS='-run Chart.*/password')
 	deploy/try-chart.sh $(ARGS)
 
 try-rollouts: ## after make dist, as root: rollouts and a change of the password, on hosts and by the Compose files

@@ -27,6 +27,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/adminhttp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/lua"
 )
@@ -250,6 +251,15 @@ func (p probed) Ready() error {
 		return err
 	}
 	return p.Node().Replicated()
+}
+
+var _ adminhttp.Member = probed{}
+
+// HasRunLongest implements adminhttp.Member.
+func (p probed) HasRunLongest() bool {
+	oldest := slices.MinFunc(p.Node().View().Members(), func(a, b topology.Member) int { return cmp.Compare(a.Boot, b.Boot) })
+
+	return oldest.ID == p.Node().ID()
 }
 
 // hangUp answers SIGHUP.

@@ -23,6 +23,11 @@ type rolloutPause struct {
 	members  int // the most that a probe has found, so that a node stays ready while the next is away
 }
 
+// Member is a Source that can compare itself with the other members.
+type Member interface {
+	HasRunLongest() bool
+}
+
 // pace is the parameters pause and rollout of /readyz.
 type pace struct {
 	pause   time.Duration
@@ -75,6 +80,10 @@ func (p *rolloutPause) check(src Source, wanted pace, now time.Time) error {
 	}
 	// In a new cluster, or in one whose other nodes have gone, nobody else may be ready for clients.
 	if node.Handoff.TransferredKeys == 0 || node.Cluster.Members < 2 {
+		p.waived = true
+	}
+	// Nor after a stop of all. The node that a rollout has just replaced is never the one that has run longest.
+	if member, tells := src.(Member); tells && member.HasRunLongest() {
 		p.waived = true
 	}
 

@@ -36,6 +36,24 @@ func TestRolloutPausesOnlyWhileOthersServe(t *testing.T) {
 	}
 }
 
+type agedSource struct {
+	*fakeSource
+	oldest bool
+}
+
+func (s agedSource) HasRunLongest() bool { return s.oldest }
+
+func TestOneNodeIsReadyAtOnceAfterAStopOfAll(t *testing.T) {
+	for _, oldest := range []bool{true, false} {
+		var p rolloutPause
+
+		err := p.check(agedSource{refilledSource(9, 3), oldest}, pace{pause: time.Minute}, time.Unix(1e6, 0))
+		if (err == nil) != oldest {
+			t.Errorf("it has run longest: %v; the probe says %v, want only that node to skip the pause", oldest, err)
+		}
+	}
+}
+
 func TestPauseIsAParameterOfTheProbe(t *testing.T) {
 	s := startAdmin(t, Options{})
 	s.Attach(refilledSource(9, 3))
