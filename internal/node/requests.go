@@ -5,7 +5,6 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -36,7 +35,7 @@ func (n wiring) openDispatcher() service.Service {
 		},
 		Cluster: dispatch.Cluster{
 			Routes:   func() *dispatch.Routes { return &n.pub.Load().routes },
-			HasLeft:  func(id topology.NodeID) bool { return n.views.tenures.isOut(id, n.View()) },
+			HasLeft:  n.watch.HasLeft,
 			Barrier:  n.barrier,
 			Replicas: n.copies.receiver,
 			Conns:    n.conns,

@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -18,11 +17,9 @@ const relapseFactor = 10
 
 // steadiness keeps this node without slots while it is unreliable.
 type steadiness struct {
-	stood    atomic.Int64              // ns of standstills that run has yet to look at
 	outUntil atomic.Pointer[time.Time] // nil unless the weight was dropped; written under ownWeight.order
 
 	// These belong to run.
-	cutOffAt   time.Time // since when most members are suspected; zero if they are not
 	replacedAt time.Time // when it last learned that it had been replaced
 	mostOwners int       // in any View since the first of the replacements that count
 }
@@ -32,44 +29,16 @@ func (s *steadiness) run(n *Node) {
 	for changed := n.barrier.Changed(); await.Within(n.ctx, await.ToAlignedTick(time.Second), changed); {
 		changed = n.barrier.Changed()
 
-		since, wasAway := s.endedAbsence(n)
+		since, wasAway := n.watch.EndedAbsence(n.o.HoldDown)
 		s.setWeight(n, wasAway, wasAway && s.relapsed(n, since))
 	}
-}
-
-// endedAbsence returns the start of a standstill or a cut that has just ended.
-func (s *steadiness) endedAbsence(n *Node) (since time.Time, ended bool) {
-	now := n.clock.Now()
-	if stood := time.Duration(s.stood.Swap(0)); stood > 0 {
-		return now.Add(-stood), true
-	}
-
-	p := n.pub.Load()
-	suspects := 0
-	for _, m := range p.snap.Members {
-		if m.Health == membership.Suspect {
-			suspects++
-		}
-	}
-
-	since = s.cutOffAt
-	if 2*suspects <= p.view.Len() {
-		s.cutOffAt = time.Time{}
-		return since, !since.IsZero() && now.Sub(since) >= n.o.HoldDown
-	}
-
-	if since.IsZero() {
-		s.cutOffAt = now
-	}
-
-	return since, false
 }
 
 // relapsed tells whether this node was replaced in an absence, and not for the first time.
 func (s *steadiness) relapsed(n *Node, since time.Time) bool {
 	// One absence can show both as a standstill and as a cut. And where the sides have dropped each other,
 	// all would take the blame.
-	if since.Before(s.replacedAt) || n.views.tenures.splitSince(since) || n.askWitnesses(n.ctx, since) != placeTaken {
+	if since.Before(s.replacedAt) || n.watch.SplitSince(since) || !n.watch.Ask(n.ctx, since).Replaced() {
 		return false
 	}
 
@@ -107,7 +76,7 @@ func (s *steadiness) setWeight(n *Node, wasAway, relapsed bool) {
 		n.steps.SetWeightAtOnce(n.weight.Wanted())
 	case wasAway:
 		s.outUntil.Store(new(now.Add(n.o.SteadyAfter)))
-	case now.After(*until) && s.cutOffAt.IsZero() && n.gate.Passed(): // else the time has passed in another absence
+	case now.After(*until) && !n.watch.SuspectsMost() && n.gate.Passed(): // else the time has passed in another absence
 		n.log.Info("this node is steady again, and takes its slots back")
 		s.outUntil.Store(nil)
 		n.steps.SetWeight(n.weight.Wanted(), func() {})

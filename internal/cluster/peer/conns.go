@@ -58,6 +58,7 @@ type Options struct {
 	Observer  func() Observer // returns nil until membership runs
 	OnContact func()          // any member has answered a call
 	OnProbe   func()          // or a probe
+	Stranded  func() bool     // this node has just started, and reached none of its cluster
 	Lag       *timing.Peak    // of this node
 	Speeds    *timing.Peers   // of the others; every answer and timeout is noted there
 	Logger    *slog.Logger
@@ -71,8 +72,6 @@ type Options struct {
 
 // Conns are a node's connections to the other members. Each is dialled at its first use.
 type Conns struct {
-	Stranded Stranded
-
 	o     Options
 	ctx   context.Context
 	lanes [Lanes]*respclient.Peers

@@ -154,11 +154,14 @@ func (l *Conns) Contact(ctx context.Context, seed string) (gossip string, id top
 	return v.Text(), c.PeerID(), nil
 }
 
+// strandedField is in the handshake of a stranded node. Releases up to 0.2.0 ignore it.
+const strandedField = "stranded"
+
 // leavesAlone tells whether a seed is stranded, and this node a member of a cluster that the seed has to reach first.
 func (l *Conns) leavesAlone(seed *respclient.Conn) bool {
 	_, stranded := seed.PeerInfo().Find(strandedField)
 
-	return stranded && (l.o.Self().State != topology.Joining) && !l.Stranded.lasts(time.Now())
+	return stranded && (l.o.Self().State != topology.Joining) && !l.o.Stranded()
 }
 
 // isSelf tells whether a connection leads to this very process.
@@ -231,7 +234,7 @@ func (l *Conns) Describe(w *resp.Writer) {
 		feature.AuthField, feature.Current.String(),
 	}
 	fields = append(fields, l.describeSecrets()...)
-	if l.Stranded.lasts(time.Now()) {
+	if l.o.Stranded() {
 		fields = append(fields, strandedField, "1")
 	}
 	w.Array(len(fields))

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/replacement"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -22,7 +22,7 @@ import (
 // a session, so that a write from before a standstill is known under its lock.
 type Pass struct {
 	d        *Dispatcher
-	admitted selfcheck.Stamp
+	admitted replacement.Stamp
 }
 
 // Enter lets a call on keys in. It waits after a standstill, and for the check of a secluded node.

@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/node/protect"
+	"github.com/ringcache/ringcache/internal/node/replacement"
 	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/service"
@@ -75,7 +76,7 @@ func partsOf(ctx context.Context, t testing.TB) Parts {
 		Settings: Settings{Databases: 16},
 		Guards: Guards{
 			Stopping:   func() bool { return false },
-			Gate:       selfcheck.NewGate(clock, 0),
+			Gate:       replacement.NewGate(clock, 0),
 			StartOfAll: new(atomic.Pointer[handoff.Start]),
 			Imports:    imports,
 			Rules:      noRules(ctx, eng),

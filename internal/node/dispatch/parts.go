@@ -9,6 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/node/protect"
+	"github.com/ringcache/ringcache/internal/node/replacement"
 	"github.com/ringcache/ringcache/internal/node/scriptshare"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/service"
@@ -59,7 +60,7 @@ type Guards struct {
 	// Stopping tells whether the whole cluster is stopping, so that nothing may be written.
 	Stopping func() bool
 	// Gate holds requests after this process has stood still.
-	Gate *selfcheck.Gate
+	Gate *replacement.Gate
 	// ReplacedWithin decides on a write from before a standstill; see server.Replaceable.
 	ReplacedWithin func(ctx context.Context, d time.Duration) bool
 	// StartOfAll is set while the nodes start after a stop of all. It is only read here.

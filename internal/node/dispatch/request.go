@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/protect"
-	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/replacement"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -32,8 +32,8 @@ type request struct {
 	onCopy  bool // its lock is that of a replica
 	flushed bool // it has held all slots, and flushed
 
-	overtaken bool            // by a standstill, and has no reply yet: late.go
-	admitted  selfcheck.Stamp // of a write without a session
+	overtaken bool              // by a standstill, and has no reply yet: late.go
+	admitted  replacement.Stamp // of a write without a session
 
 	edits   *protect.Edits // of its hold, if that may matter to the database
 	resumed *protect.Read  // it has waited for another client's load

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/replacement"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/memcache"
@@ -27,8 +27,8 @@ type Read struct {
 	Reading  protection.Reading   // never Exempt
 	Patience *protection.Patience // of its connection; nil at first, and for a proxy
 	Caller   Caller
-	Seen     *protection.Seen // of its connection; nil for a proxy, without early, and once it has waited
-	Admitted selfcheck.Stamp  // for Options.Resume: GETEX also writes, and the process may stand still while it waits
+	Seen     *protection.Seen  // of its connection; nil for a proxy, without early, and once it has waited
+	Admitted replacement.Stamp // for Options.Resume: GETEX also writes, and the process may stand still while it waits
 
 	waiter *waiter
 }

@@ -1,8 +1,7 @@
-// Package selfcheck owns how a process watches itself: a clock that nobody can set, a gate that
-// holds requests after the process stood still or was cut off, and the check that marks it degraded.
+// Package selfcheck owns how a process watches itself: a clock that nobody can set, and the check that marks it degraded.
 //
-// It never judges other nodes; membership does. All but Machine is safe for concurrent use. The two
-// Run methods block until their context ends.
+// It never judges other nodes; membership does. All but Machine is safe for concurrent use. Check.Run
+// blocks until its context ends.
 package selfcheck
 
 import (
@@ -59,8 +58,8 @@ func (c *Check) TakeLate() time.Duration { return time.Duration(c.late.Swap(0)) 
 func (c *Check) Run(ctx context.Context, clk *Clock, read func() Vitals, changed func(why string)) {
 	for tick, commands := checkTick, uint64(0); ; {
 		var late time.Duration
-		for end := time.Now().Add(clk.toTick(time.Second)); ; {
-			wait, began := clk.toTick(tick), clk.Elapsed()
+		for end := time.Now().Add(clk.ToNextTick(time.Second)); ; {
+			wait, began := clk.ToNextTick(tick), clk.Elapsed()
 			slept := time.Now()
 			if !await.Sleep(ctx, wait) {
 				return

@@ -26,13 +26,13 @@ func NewClock(now func() time.Time) *Clock {
 	return &Clock{start: time.Now(), boot: bootTime(), now: now}
 }
 
-// TickWith moves the ticks of Check and Gate to those of a timer that fires at t and at every
+// TickWith moves the ticks of Check and of the gate to those of a timer that fires at t and at every
 // checkTick from there. They then cost no wake-up of their own.
 func (c *Clock) TickWith(t time.Time) { c.phase.Store(t.UnixNano() % int64(checkTick)) }
 
 // ToTick returns the time until a tick that wakes the process anyway: about d, which divides a second.
 func (c *Clock) ToTick(d time.Duration) time.Duration {
-	wait := c.toTick(d)
+	wait := c.ToNextTick(d)
 	if wait < d/2 {
 		wait += d
 	}
@@ -40,8 +40,8 @@ func (c *Clock) ToTick(d time.Duration) time.Duration {
 	return wait
 }
 
-// toTick is await.ToAlignedTick for the ticks of this package.
-func (c *Clock) toTick(d time.Duration) time.Duration {
+// ToNextTick is await.ToAlignedTick for the ticks of this Clock.
+func (c *Clock) ToNextTick(d time.Duration) time.Duration {
 	return d - time.Duration(time.Now().UnixNano()-c.phase.Load())%d
 }
 
@@ -60,6 +60,9 @@ func (c *Clock) Elapsed() time.Duration {
 	}
 	return time.Since(c.start)
 }
+
+// At returns the instant at which Elapsed has a value.
+func (c *Clock) At(elapsed time.Duration) time.Time { return c.start.Add(elapsed) }
 
 // Now returns the time as a time.Time.
 func (c *Clock) Now() time.Time {

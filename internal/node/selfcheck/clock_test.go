@@ -29,8 +29,8 @@ func TestTicksGoWithAnotherTimer(t *testing.T) {
 		c := NewClock(nil)
 		c.TickWith(time.Now().Add(-270 * time.Millisecond))
 		<-time.After(50 * time.Millisecond)
-		for period, want := range map[time.Duration]time.Duration{checkTick: 80, gateTick: 180, time.Second: 980} {
-			if got := c.toTick(period); got != want*time.Millisecond {
+		for period, want := range map[time.Duration]time.Duration{checkTick: 80, 2 * checkTick: 180, time.Second: 980} {
+			if got := c.ToNextTick(period); got != want*time.Millisecond {
 				t.Errorf("the next tick of %s is in %s, want %d ms", period, got, want)
 			}
 		}

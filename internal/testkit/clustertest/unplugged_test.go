@@ -14,7 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/replacement"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
@@ -389,7 +389,7 @@ func TestUnpluggedNodeAskedOnItsOldConnections(t *testing.T) {
 
 		began := time.Now()
 		value, err := u.reader(s.Get("z").Addr, "GET|"+u.ofZ)()
-		if took := time.Since(began); err != nil || !strings.Contains(value, "old") || took >= selfcheck.CheckWait/2 {
+		if took := time.Since(began); err != nil || !strings.Contains(value, "old") || took >= replacement.CheckWait/2 {
 			t.Errorf("the first read gives %q, %v after %v", value, err, took)
 		}
 	})

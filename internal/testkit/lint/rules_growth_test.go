@@ -25,7 +25,7 @@ type Owner struct {
 
 // Owners may get smaller numbers here, but no larger ones.
 var Owners = []Owner{
-	{Dir: "internal/node", Type: "Node", Methods: 187, Holders: 20},
+	{Dir: "internal/node", Type: "Node", Methods: 175, Holders: 20},
 	{Dir: "internal/cluster/handoff", Type: "Barrier", Methods: 235, Holders: 2},
 	{Dir: "internal/storage/engine", Type: "Engine", Methods: 358, Holders: 13},
 }

@@ -1,4 +1,4 @@
-package selfcheck
+package replacement
 
 import (
 	"context"
@@ -31,20 +31,20 @@ type isolation struct {
 }
 
 // watchIsolation follows each tick, and calls recheck at the end of an isolation.
-func (g *Gate) watchIsolation(c Cluster, recheck func(stood, isolated time.Duration)) {
+func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 	i := &g.isolation
 	stage := i.stage.Load()
 	silent := g.Silent()
 
 	switch {
 	case stage == connected:
-		if silent && c.Members > 2 && c.Suspects { // of two nodes, neither is the one that is cut off
+		if silent && c.members > 2 && c.suspects { // of two nodes, neither is the one that is cut off
 			i.began.Store(int64(g.clock.Elapsed()))
 			i.stage.Store(cutOff)
 		}
 	case g.secluded(): // its check does the same
-	case c.Members > 1 && (!silent || stage == probed):
-		recheck(0, g.isolatedFor())
+	case c.members > 1 && (!silent || stage == probed):
+		recheck(Absence{Isolated: g.isolatedFor()})
 		g.endIsolation()
 	}
 }

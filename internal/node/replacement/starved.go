@@ -1,4 +1,4 @@
-package selfcheck
+package replacement
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 const (
 	// answerFactor is how much longer than putting the question it may take to send it and to act on an answer.
 	answerFactor = 4
-	// MaxStarvedWait bounds that time.
-	MaxStarvedWait = 10 * time.Second
+	// maxStarvedWait bounds that time.
+	maxStarvedWait = 10 * time.Second
 )
 
-// AnswersDue returns until when requests wait for the members, whom the node has been asking since a time.
-func (g *Gate) AnswersDue(began time.Time) time.Time {
+// answersDue returns until when requests wait for the members, whom the node has been asking since a time.
+func (g *Gate) answersDue(began time.Time) time.Time {
 	usual := began.Add(RecheckWait)
-	slow := time.Now().Add(min(answerFactor*time.Since(began), MaxStarvedWait))
+	slow := time.Now().Add(min(answerFactor*time.Since(began), maxStarvedWait))
 	if !slow.After(usual) {
 		return usual
 	}
@@ -30,8 +30,8 @@ func (g *Gate) AnswersDue(began time.Time) time.Time {
 	return slow
 }
 
-// AwaitMembers is await.Until for Node.Recheck. However long it waits, that does not pass for another standstill.
-func (g *Gate) AwaitMembers(ctx context.Context, until time.Time, changed func() <-chan struct{}, answered func() bool) {
+// awaitMembers is await.Until for watched.recheck. However long it waits, that does not pass for another standstill.
+func (g *Gate) awaitMembers(ctx context.Context, until time.Time, changed func() <-chan struct{}, answered func() bool) {
 	for ctx.Err() == nil && !answered() && time.Now().Before(until) {
 		tick, cancel := context.WithTimeout(ctx, min(gateTick, time.Until(until)))
 		await.Until(tick, changed, answered)
@@ -48,9 +48,9 @@ func (g *Gate) ProbeAnswered() {
 	g.Contact()
 }
 
-// AwaitHeardMembers follows AwaitMembers after a standstill. A member that has answered a probe since then is not
+// awaitHeardMembers follows awaitMembers after a standstill. A member that has answered a probe since then is not
 // silent: it is slow, or this node is. Requests then wait on, until the answers leave no doubt.
-func (g *Gate) AwaitHeardMembers(ctx context.Context, stood time.Duration, changed func() <-chan struct{}, answered func() bool) {
+func (g *Gate) awaitHeardMembers(ctx context.Context, stood time.Duration, changed func() <-chan struct{}, answered func() bool) {
 	// Membership may have woken a moment before the gate did.
 	midway := g.woke.Load() - stood.Milliseconds()/2
 	if answered() || g.probed.Load() < midway {
@@ -58,7 +58,7 @@ func (g *Gate) AwaitHeardMembers(ctx context.Context, stood time.Duration, chang
 	}
 
 	g.starved.Store(true)
-	g.AwaitMembers(ctx, time.Now().Add(MaxStarvedWait-RecheckWait), changed, answered)
+	g.awaitMembers(ctx, time.Now().Add(maxStarvedWait-RecheckWait), changed, answered)
 }
 
 // noteRunning leaves a real standstill for renew to find.

@@ -1,4 +1,4 @@
-package selfcheck
+package replacement
 
 import (
 	"context"
@@ -37,15 +37,15 @@ const (
 	outdated               // one has answered that the node was replaced, and it has not caught up yet
 )
 
-// Outcome is how the check of a secluded node has ended.
-type Outcome uint8
+// outcome is how the check of a secluded node has ended.
+type outcome uint8
 
 // The outcomes.
 const (
-	Alone     Outcome = iota // no member has answered that could have replaced the node, so it serves on
-	Rejoined                 // the barrier has asked the members for the node's slots
-	LostAgain                // they have fallen silent while the node was outdated
-	Apart                    // they answer, but it cannot rejoin, and serves on
+	alone     outcome = iota // no member has answered that could have replaced the node, so it serves on
+	rejoined                 // the barrier has asked the members for the node's slots
+	lostAgain                // they have fallen silent while the node was outdated
+	apart                    // they answer, but it cannot rejoin, and serves on
 )
 
 // seclusion is the part of the Gate that holds commands on keys.
@@ -59,7 +59,7 @@ type seclusion struct {
 	began   atomic.Int64 // when the latest check did
 	excused atomic.Int64 // a check has let the node serve on; no other is due until a peer answers after this time
 
-	usedAt time.Duration // the last tick that followed a command; it belongs to Run
+	usedAt time.Duration // the last tick that followed a command; it belongs to run
 }
 
 // UseKeys notes a command on keys, and tells whether it may run without AwaitCheck. It reads no clock.
@@ -109,30 +109,30 @@ func (g *Gate) beginCheck() {
 	}
 }
 
-// Outdate says, during a check, that the node was replaced. Commands on keys are then refused until the check ends.
-func (g *Gate) Outdate() {
+// outdate says, during a check, that the node was replaced. Commands on keys are then refused until the check ends.
+func (g *Gate) outdate() {
 	if g.seclusion.phase.CompareAndSwap(checking, outdated) {
 		g.seclusion.changed.Notify()
 	}
 }
 
 // runChecks makes each check, until ctx ends. They have their own goroutine because they can outlast the gate's limit.
-func (g *Gate) runChecks(ctx context.Context, check func(silent, isolated time.Duration) Outcome) {
+func (g *Gate) runChecks(ctx context.Context, check func(silent, isolated time.Duration) outcome) {
 	s := &g.seclusion
 	for await.Receive(ctx, s.asked) {
 		g.checks.Add(1)
 		heard := g.heard.Load()
-		outcome := check(g.clock.Elapsed()-time.Duration(s.since.Load()), g.isolatedFor())
+		result := check(g.clock.Elapsed()-time.Duration(s.since.Load()), g.isolatedFor())
 
 		next := unused
-		switch outcome {
-		case Alone:
+		switch result {
+		case alone:
 			s.excused.Store(heard)
-		case Apart:
+		case apart:
 			s.excused.Store(int64(g.clock.Elapsed() + timing.Answer)) // the last dials of the check are still under way
-		case Rejoined:
+		case rejoined:
 			g.endIsolation()
-		case LostAgain:
+		case lostAgain:
 			next = due
 		}
 

@@ -1,18 +1,19 @@
-package selfcheck
+package replacement
 
 import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
 // manual is a clock that a test moves.
 type manual struct{ at time.Time }
 
-func (m *manual) clock() *Clock {
-	m.at = time.Unix(1e9, 0)
-	c := NewClock(func() time.Time { return m.at })
-	c.start = m.at
+func (m *manual) clock() *selfcheck.Clock {
+	c := selfcheck.NewClock(func() time.Time { return m.at })
+	m.at = c.At(0)
 	return c
 }
 
@@ -73,7 +74,7 @@ func TestSlotWasHandedOverBeforeItsFreezeWasNoted(t *testing.T) {
 		if !g.Unnoted() || g.renew() == 0 || !g.Unnoted() {
 			t.Error("the standstill passes for noted")
 		}
-		g.Note()
+		g.note()
 		if g.Unnoted() || g.Passed() {
 			t.Error("members must get answers now, and clients not yet")
 		}
@@ -122,7 +123,7 @@ func TestWriteAfterAStandstillWasDatedByItsEnd(t *testing.T) {
 
 // A contact within the limit costs next to nothing, and allocates nothing.
 func TestGateAllocatesNothing(t *testing.T) {
-	g := NewGate(NewClock(nil), 0)
+	g := NewGate(selfcheck.NewClock(nil), 0)
 	g.Arm(true)
 	if n := testing.AllocsPerRun(100, func() {
 		g.Contact()
@@ -133,7 +134,7 @@ func TestGateAllocatesNothing(t *testing.T) {
 }
 
 func BenchmarkGatePassed(b *testing.B) {
-	g := NewGate(NewClock(nil), time.Minute)
+	g := NewGate(selfcheck.NewClock(nil), time.Minute)
 	g.Arm(true)
 	for b.Loop() {
 		g.Wait(context.Background())

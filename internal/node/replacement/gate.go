@@ -1,4 +1,4 @@
-package selfcheck
+package replacement
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
 // A process that was stopped or starved for seconds wakes up with a View of the past: others
@@ -30,19 +31,19 @@ const (
 
 // Gate says until when requests may be executed, as a duration on the node's clock.
 type Gate struct {
-	clock *Clock
+	clock *selfcheck.Clock
 	limit time.Duration
 	wake  await.Signal // look now
 
 	until  atomic.Int64 // gateOpen while there are no others
 	heard  atomic.Int64 // the last answer of any peer
 	probed atomic.Int64 // the last answer to a probe, in ms
-	noted  atomic.Bool  // see Note
+	noted  atomic.Bool  // see note
 	checks atomic.Uint64
 	awake  atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
 	woke   atomic.Int64 // when the last standstill was noticed, in ms
 
-	starved   atomic.Bool // see AnswersDue
+	starved   atomic.Bool // see answersDue
 	isolation isolation
 	seclusion seclusion
 
@@ -53,7 +54,7 @@ type Gate struct {
 }
 
 // NewGate makes an open gate. It closes after a standstill as long as holdDown.
-func NewGate(c *Clock, holdDown time.Duration) *Gate {
+func NewGate(c *selfcheck.Clock, holdDown time.Duration) *Gate {
 	g := &Gate{clock: c, limit: max(cmp.Or(holdDown, defaultHoldDown), minGateLimit), wake: await.NewSignal(),
 		renewed: make(chan struct{}), tell: func(time.Time) {}}
 	g.until.Store(gateOpen)
@@ -87,7 +88,7 @@ func (g *Gate) open(until int64) {
 		g.awake.Store(0)
 		g.tell(time.Time{})
 	} else {
-		g.tell(g.clock.start.Add(time.Duration(until)))
+		g.tell(g.clock.At(time.Duration(until)))
 	}
 }
 
@@ -130,8 +131,8 @@ func (g *Gate) renew() (stood time.Duration) {
 	return 0
 }
 
-// Note says that the slots of this node are marked with the standstill for which the gate has closed.
-func (g *Gate) Note() { g.noted.Store(true) }
+// note says that the slots of this node are marked with the standstill for which the gate has closed.
+func (g *Gate) note() { g.noted.Store(true) }
 
 // Unnoted tells whether there was a standstill of which the slots know nothing yet. That ends in a moment.
 func (g *Gate) Unnoted() bool {
@@ -176,7 +177,7 @@ func (g *Gate) Wait(ctx context.Context) error {
 				return nil
 			}
 			extended = true
-			timer.Reset(2 * MaxStarvedWait)
+			timer.Reset(2 * maxStarvedWait)
 		case <-ctx.Done():
 			return fmt.Errorf("%w: this process has stood still, and no other member has said in time whether it still owns its slots; repeat the call: %w",
 				errs.ErrUnavailable, ctx.Err())
@@ -231,39 +232,39 @@ func (g *Gate) Date(now int64) int64 {
 // Checks counts the times that the gate has held requests to ask the members.
 func (g *Gate) Checks() uint64 { return g.checks.Load() }
 
-// Cluster is what a node knows of the others.
-type Cluster struct {
-	Members  int  // in its View, with itself
-	Suspects bool // one of them is suspected
-	Dropped  bool // it has taken somebody for dead who may be running
+// cluster is what a node knows of the others.
+type cluster struct {
+	members  int  // in its View, with itself
+	suspects bool // one of them is suspected
+	dropped  bool // it has taken somebody for dead who may be running
 }
 
-// Node is what the gate needs of its node.
-type Node struct {
-	Cluster func() Cluster
-	// Recheck asks the members for the node's slots, after a standstill or an isolation of some length.
-	Recheck func(stood, isolated time.Duration)
-	// Check finds out whether a secluded node was replaced in its silence, part of which may have been an isolation.
-	// It returns within CheckWait, unless members are heard or it has called Outdate.
-	Check func(silent, isolated time.Duration) Outcome
+// watched is what the gate needs of its Watch.
+type watched struct {
+	cluster func() cluster
+	// recheck asks the members for the node's slots, after a standstill or an isolation.
+	recheck func(Absence)
+	// check finds out whether a secluded node was replaced in its silence, part of which may have been an isolation.
+	// It returns within CheckWait, unless members are heard or it has called outdate.
+	check func(silent, isolated time.Duration) outcome
 }
 
-// Run keeps the gate open until ctx ends.
-func (g *Gate) Run(ctx context.Context, n Node) {
+// run keeps the gate open until ctx ends.
+func (g *Gate) run(ctx context.Context, n watched) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
-	checks.Go(func() { g.runChecks(ctx, n.Check) }) // ends with ctx
+	checks.Go(func() { g.runChecks(ctx, n.check) }) // ends with ctx
 
 	for watchful := false; g.rest(ctx, watchful); {
 		for stood := g.renew(); stood > 0; stood = g.renew() {
 			g.checks.Add(1)
-			n.Recheck(stood, 0)
+			n.recheck(Absence{Stood: stood})
 		}
 
-		c := n.Cluster()
-		g.watchSeclusion(c.Suspects || (c.Members == 1 && c.Dropped))
-		g.watchIsolation(c, n.Recheck)
-		watchful = c.Members > 1 || (c.Dropped && g.mayBecomeSecluded())
+		c := n.cluster()
+		g.watchSeclusion(c.suspects || (c.members == 1 && c.dropped))
+		g.watchIsolation(c, n.recheck)
+		watchful = c.members > 1 || (c.dropped && g.mayBecomeSecluded())
 	}
 }
 
@@ -272,5 +273,5 @@ func (g *Gate) rest(ctx context.Context, watchful bool) bool {
 	if g.until.Load() == gateOpen && !watchful {
 		return await.Receive(ctx, g.wake)
 	}
-	return await.Within(ctx, g.clock.toTick(gateTick), g.wake)
+	return await.Within(ctx, g.clock.ToNextTick(gateTick), g.wake)
 }

@@ -1,4 +1,4 @@
-package selfcheck
+package replacement
 
 import (
 	"context"
@@ -6,22 +6,24 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
-// watched is a running gate of a node that suspects its two members.
-type watched struct {
+// running is a running gate of a node that suspects its two members.
+type running struct {
 	*Gate
 	checks, rechecks atomic.Int32
 }
 
-func watch(t *testing.T, check func(*Gate) Outcome) *watched {
-	w := &watched{Gate: NewGate(NewClock(time.Now), 0)}
+func watch(t *testing.T, check func(*Gate) outcome) *running {
+	w := &running{Gate: NewGate(selfcheck.NewClock(time.Now), 0)}
 	w.Arm(true)
 
-	go w.Run(t.Context(), Node{ // ends with the test
-		Cluster: func() Cluster { return Cluster{Members: 3, Suspects: true} },
-		Recheck: func(_, _ time.Duration) { w.rechecks.Add(1) },
-		Check: func(_, _ time.Duration) Outcome {
+	go w.run(t.Context(), watched{ // ends with the test
+		cluster: func() cluster { return cluster{members: 3, suspects: true} },
+		recheck: func(Absence) { w.rechecks.Add(1) },
+		check: func(_, _ time.Duration) outcome {
 			w.checks.Add(1)
 			return check(w.Gate)
 		},
@@ -35,7 +37,7 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func findNobody(*Gate) Outcome { return Alone }
+func findNobody(*Gate) outcome { return alone }
 
 func TestSeclusionNeedsAWholeHoldDownWithoutCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -62,9 +64,9 @@ func TestSeclusionNeedsAWholeHoldDownWithoutCommands(t *testing.T) {
 // The answer of a peer says nothing about the slots.
 func TestContactDoesNotEndASeclusionButBeginsItsCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := watch(t, func(*Gate) Outcome {
+		w := watch(t, func(*Gate) outcome {
 			<-time.After(CheckWait)
-			return Rejoined
+			return rejoined
 		})
 		pass(time.Minute)
 
@@ -84,11 +86,11 @@ func TestContactDoesNotEndASeclusionButBeginsItsCheck(t *testing.T) {
 // Without gossip it can never merge. Sparse commands must not begin the same refusals again and again.
 func TestNodeThatCannotRejoinRefusesOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := watch(t, func(g *Gate) Outcome {
-			g.Outdate()
+		w := watch(t, func(g *Gate) outcome {
+			g.outdate()
 			<-time.After(5 * time.Second)
 			time.AfterFunc(gateTick, g.Contact) // its last dial
-			return Apart
+			return apart
 		})
 		pass(time.Minute)
 
@@ -130,7 +132,7 @@ func TestProbesOfOneWayCauseOneRecheck(t *testing.T) {
 }
 
 func TestAdmissionAllocatesNothing(t *testing.T) {
-	g := NewGate(NewClock(nil), time.Minute)
+	g := NewGate(selfcheck.NewClock(nil), time.Minute)
 	g.Arm(true)
 
 	allocations := testing.AllocsPerRun(100, func() {

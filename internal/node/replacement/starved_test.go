@@ -1,29 +1,31 @@
-package selfcheck
+package replacement
 
 import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
 // heldAfterFreeze returns how long a request waits on a node that needs some time to ask, and has its answer after another.
 func heldAfterFreeze(t *testing.T, asking, answering time.Duration) (held time.Duration, rechecks int32) {
 	var frozen atomic.Int64
 	var count atomic.Int32
-	g := NewGate(NewClock(func() time.Time { return time.Now().Add(time.Duration(frozen.Load())) }), 0)
+	g := NewGate(selfcheck.NewClock(func() time.Time { return time.Now().Add(time.Duration(frozen.Load())) }), 0)
 	g.Arm(true)
 
-	recheck := func(_, _ time.Duration) {
+	recheck := func(Absence) {
 		count.Add(1)
 		began := time.Now()
 		<-time.After(asking)
 
-		until := g.AnswersDue(began)
-		g.Note()
-		g.AwaitMembers(t.Context(), until, func() <-chan struct{} { return nil }, func() bool { return time.Since(began) >= asking+answering })
+		until := g.answersDue(began)
+		g.note()
+		g.awaitMembers(t.Context(), until, func() <-chan struct{} { return nil }, func() bool { return time.Since(began) >= asking+answering })
 	}
-	go g.Run(t.Context(), Node{Cluster: func() Cluster { return Cluster{Members: 2} }, Recheck: recheck}) // ends with the test
+	go g.run(t.Context(), watched{cluster: func() cluster { return cluster{members: 2} }, recheck: recheck}) // ends with the test
 
 	pass(time.Second)
 	frozen.Add(int64(time.Minute))
@@ -48,7 +50,7 @@ func TestStarvedNodeServedOldValuesBeforeItsMembersCouldAnswer(t *testing.T) {
 	}{
 		{"a calm node that nobody answers", 20 * time.Millisecond, never, RecheckWait},
 		{"a starved node", 2500 * time.Millisecond, 4 * time.Second, 6500 * time.Millisecond},
-		{"a starved node that nobody answers", 2800 * time.Millisecond, never, 2800*time.Millisecond + MaxStarvedWait},
+		{"a starved node that nobody answers", 2800 * time.Millisecond, never, 2800*time.Millisecond + maxStarvedWait},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			held, rechecks := heldAfterFreeze(t, c.asking, c.answering)

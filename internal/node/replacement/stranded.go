@@ -1,4 +1,4 @@
-package peer
+package replacement
 
 import (
 	"slices"
@@ -8,12 +8,8 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-const (
-	// strandedFor is as long as /readyz?refilled keeps clients away from such a node.
-	strandedFor = time.Minute
-	// strandedField is in the handshake of a stranded node. Releases up to 0.2.0 ignore it.
-	strandedField = "stranded"
-)
+// strandedFor is as long as /readyz?refilled keeps clients away from such a node.
+const strandedFor = time.Minute
 
 // Stranded says whether a node has just started, and has reached none of the others that its discovery lists. That is
 // a new pod which its peers' network policy does not admit yet. It soon serves all slots by itself, without their keys.
@@ -38,7 +34,8 @@ func (s *Stranded) NoteAttempt(failed bool, now time.Time) {
 	}
 }
 
-func (s *Stranded) lasts(now time.Time) bool {
+// Lasts tells whether the node is stranded.
+func (s *Stranded) Lasts(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
