@@ -26,7 +26,9 @@ func TestFailedRequestsShowedOnNoNode(t *testing.T) {
 
 		f.want("INCR $a", "-ERR...") // the application's own fault
 		cutOff(true)
-		f.want("GET $a; DEL $b", failedReply+"; "+failedReply)
+		// In one pipeline both would fail at the same instant, and either could be the last.
+		f.want("GET $a", failedReply)
+		f.want("DEL $b", failedReply)
 		<-time.After(2 * failuresEvery)
 		cutOff(false)
 		<-time.After(3 * failuresEvery)
