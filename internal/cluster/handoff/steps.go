@@ -116,7 +116,19 @@ func (b *Barrier) shrinkStep() []Ask {
 // limitToStep moves the gained slots beyond one step out of gained and owned, to those for later.
 func (b *Barrier) limitToStep(owned *Set) {
 	b.later = Set{}
+	b.confirming = false
 	if b.step == 0 {
+		return
+	}
+
+	// A starved node begins further Rechecks during its steps. A stand-in's READY for a waiting slot would pass for an
+	// objection, and the return would begin anew each time. So such a Recheck asks only for the slots that have returned.
+	returned := owned.Without(b.gained)
+	if b.rechecking && !b.suspended && !returned.Empty() && !b.gained.Empty() {
+		b.confirming = true
+		b.later = b.gained
+		b.gained = Set{}
+		*owned = returned
 		return
 	}
 
@@ -140,6 +152,17 @@ func (b *Barrier) limitToStep(owned *Set) {
 func (b *Barrier) nextStep(held time.Duration) []Ask {
 	if !b.gained.Empty() || b.later.Empty() {
 		return nil
+	}
+
+	if b.confirming {
+		if len(b.pending) > 0 {
+			return nil
+		}
+
+		// Nobody else has served what has returned, so the node goes on from where the first objection left it.
+		b.suspended = true
+		b.objected = b.now()
+		return b.askAnew()
 	}
 
 	b.steps++
