@@ -38,7 +38,8 @@ func (n wiring) openHistory(faults *extension.Reporter) service.Service {
 		Now: n.clock.Millis, Members: h.memberLister(), Sample: h.sampler(), Changes: n.control.OwnChanges, Record: n.Record, SparedBound: n.sparedBound,
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
 		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
-		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login, OwnCode: faults.Faults})
+		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login, OwnCode: faults.Faults,
+		Waiting: h.waiting})
 
 	return h
 }
@@ -79,6 +80,16 @@ func (h historian) login() string {
 	}
 
 	return diagnose.LoginNeeded
+}
+
+// waiting names the member for which slots have waited long.
+func (h historian) waiting() diagnose.Waiting {
+	wait, found := h.n.barrier.LongWait()
+	if !found {
+		return diagnose.Waiting{}
+	}
+
+	return diagnose.Waiting{For: controlapi.AddrIn(h.n.View(), wait.Member), SinceMS: wait.SinceMS}
 }
 
 func (h historian) fading() controlapi.Fading {

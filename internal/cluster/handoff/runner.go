@@ -84,6 +84,7 @@ type Runner struct {
 
 	standIns   atomic.Pointer[[]standIn] // nil: no steps are taken
 	opening    opening
+	waits      waits
 	agreements map[uint64]datedAsk // by ID; see renewAgreements
 	promises   promises
 
@@ -133,6 +134,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	asks := r.b.Adopt(t)
 	r.publishSteps()
 	r.opening.note(r.b)
+	r.noteWaits()
 	then()
 	r.changed.Notify()
 	r.start(asks)
@@ -316,6 +318,7 @@ func (r *Runner) remindLoop() {
 				r.rec.Moving()
 			}
 			r.rec.Tick(since)
+			r.noteWaits()
 			if dropped {
 				r.changed.Notify()
 			}

@@ -46,6 +46,8 @@ type Options struct {
 	CustomNames func() (policy, placement string)
 	// OwnCode returns the faults of those two. It may be nil.
 	OwnCode func() diagnose.OwnCode
+	// Waiting returns the value of diagnose.Status.Waiting. It may be nil.
+	Waiting func() diagnose.Waiting
 	// ExpectedMembers returns the fields of diagnose.Expected. It may be nil.
 	ExpectedMembers func() (members int, sinceMS int64)
 	// Login returns the value of diagnose.Status.Login. It may be nil.

@@ -69,6 +69,9 @@ func (s *Service) status() diagnose.Status {
 	if s.o.OwnCode != nil {
 		st.OwnCode = s.o.OwnCode()
 	}
+	if s.o.Waiting != nil {
+		st.Waiting = s.o.Waiting()
+	}
 	if s.o.Login != nil {
 		st.Login = s.o.Login()
 	}

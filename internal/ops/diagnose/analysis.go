@@ -134,6 +134,9 @@ type Status struct {
 	// OwnCode is what is wrong with them. It is missing up to release 0.2.0.
 	OwnCode OwnCode `json:"own_code,omitzero"`
 
+	// Waiting is missing up to release 0.2.0.
+	Waiting Waiting `json:"waiting,omitzero"`
+
 	// Both are missing up to release 31a23990.
 	Replicas      *int    `json:"replicas,omitempty"`
 	ReplicaMemory float64 `json:"replica_memory,omitempty"` // a fraction; 0 where it does not apply

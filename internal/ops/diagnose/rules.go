@@ -33,6 +33,7 @@ var rules = []rule{
 	{name: "out", member: out, gone: true},
 	{name: NoPasswordRule, member: noPassword}, // such a member refuses every password
 	{name: RefusedPasswordRule, cluster: refusedPassword},
+	{name: "waiting", member: slotsWait},
 	{name: "returned", member: returned, gone: true},
 	{name: "machine_memory", member: machineMemory},
 	{name: "throttled", member: throttled},

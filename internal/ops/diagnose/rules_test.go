@@ -133,6 +133,9 @@ var scenarios = []struct {
 	{"no_password", victim, "", "", func(c *cluster) {
 		c.differ(Status{Login: LoginNeeded}, Status{Login: LoginOpen, StartedMS: c.AtMS + offsets[victim]})
 	}},
+	{"waiting", victim, "", "", func(c *cluster) {
+		c.SetStatus(source(victim), Status{Waiting: Waiting{For: "10.0.0.9:7001", SinceMS: c.AtMS + offsets[victim]}})
+	}},
 	{"policy", victim, "panic", "", func(c *cluster) {
 		c.SetStatus(source(victim), Status{OwnCode: OwnCode{PolicyPanicsSinceMS: c.AtMS + offsets[victim]}})
 	}},
