@@ -3,14 +3,18 @@ package simulator
 import (
 	"slices"
 	"time"
+
+	"github.com/ringcache/ringcache/stats"
 )
 
 // What a crash may take and undo. The checker never looks whether a copy exists: it counts how many
-// are due, from the time that has passed in peace and from the answers to WAIT.
+// are due, from the time that has passed in peace, and from what operators are told: by WAIT, and by `cluster wait`.
 
 const (
 	// copiedWithin is how long a change may take to reach the copies of a site at rest.
 	copiedWithin = time.Second
+	// refusedFor is how long a holder may refuse copies after a long agreement, although the asker has died.
+	refusedFor = 11 * time.Second
 	// copiesStay is how long copies that replace a crashed owner are kept at least, under fade.
 	copiesStay = 4*time.Minute + 50*time.Second
 	// fadingLasts is how long after a fault entries may still fade for it.
@@ -83,10 +87,24 @@ func (w *world) observeCopies(s *site) {
 	}
 
 	s.movers = 0
-	if time.Since(s.lagged) >= calmAfter {
+	if (time.Since(s.lagged) >= calmAfter) && !s.awaitsReplicas() {
 		s.synced = time.Now().Add(-copiedWithin)
 		s.syncedHolders = w.holders(s)
 	}
+}
+
+// awaitsReplicas tells whether `cluster wait --replicated` would still wait at a site that has settled. The nodes' word
+// counts only as long as copies may be refused. After that they are due, so that nodes which never copy are found.
+func (s *site) awaitsReplicas() bool {
+	if time.Since(s.since) >= refusedFor+calmAfter {
+		return false
+	}
+
+	incomplete := func(t stats.Target) bool { return t.Complete < t.Slots }
+
+	return slices.ContainsFunc(s.running(), func(p *process) bool {
+		return slices.ContainsFunc(p.node.Introspect().Stats().Replication.Targets, incomplete)
+	})
 }
 
 // holders is how many copies each slot of a site is to have.

@@ -38,7 +38,7 @@ func TestNoExcuseAsksTheProduct(t *testing.T) {
 	callers := map[string][]string{
 		"Barrier":    {"hasSettled", "describe", "fades", "countRules", "checkStates"},
 		"fades":      {"checkStatus", "finish"},
-		"Introspect": {"checkBounds", "checkCold"},
+		"Introspect": {"checkBounds", "checkCold", "awaitsReplicas"},
 		"Engine":     {"peek", "countCompressed", "sweep"},
 	}
 

@@ -28,6 +28,22 @@ type mutant struct {
 
 var mutants = []mutant{
 	{
+		name:  "each standstill makes a return begin anew",
+		file:  "handoff/steps.go",
+		right: "b.rechecking && !b.suspended && !returned.Empty()",
+		wrong: "false && !returned.Empty()",
+		pkg:   "handoff",
+		test:  "TestReturnInStepsGoesOnThroughFurtherStandstills",
+	},
+	{
+		name:  "replicas that a holder refuses count as complete",
+		file:  "../node/replica.go",
+		right: "min(to.Full, want[i])",
+		wrong: "min(to.Slots, want[i])",
+		pkg:   "../testkit/clustertest",
+		test:  "TestClusterIsNotReplicatedWhileAHolderRefusesCopies",
+	},
+	{
 		name:    "a renewal runs although its key is in a file that is not back",
 		file:    "../storage/exec/lookups.go",
 		right:   "return !hasPassed(",
