@@ -64,6 +64,10 @@ func (d *Dispatcher) importForScripts(r *request, t Transaction, tx *engine.Txn)
 	lacks := func(dst [][]byte, tx *engine.Txn) [][]byte { return r.script.lacking(declared(dst, tx), tx) }
 
 	for tx != nil && d.importing(r.slot) {
+		if t.Failed() || tx.Changed(&stateOf(r.session).watch) {
+			break // it will not run
+		}
+
 		c := exec.Call{Slot: r.slot, Tx: tx, Attempts: r.script.attempts, Guard: quietGuard(r.session),
 			Eng: d.eng, Scripts: d.env.Scripts, Host: d.env.ScriptHost, Messages: d.env.Messages,
 			Features: d.cluster.Routes().Features, Databases: d.Databases()}
@@ -108,8 +112,12 @@ func (d *Dispatcher) refuseQueuedScript(slot uint16, lacked [][]byte, w *resp.Wr
 		}
 	})
 
-	keysAreLate(slot, w)
+	w.Error(errQueuedScriptLacks)
 }
+
+// errQueuedScriptLacks is no TRYAGAIN, since a client would then repeat the whole transaction.
+const errQueuedScriptLacks = "ERR the script needs a key that is still at the previous owner of its slot, and was undone; " +
+	"the other commands of the transaction were executed"
 
 // A proxy or the SDK is not kept waiting: it gets TRYAGAIN, and sends the script again. That must count as a further
 // attempt, or a script that names its keys by the clock would lack a new one each time.

@@ -213,11 +213,31 @@ func TestQueuedScriptThatLacksAKeyAfterAllIsUndoneAndRefused(t *testing.T) {
 		c.do("MULTI; INCR $kbeside")
 		alone(c, script)
 
-		if reply := c.do("EXEC"); !strings.HasPrefix(reply, "1 -TRYAGAIN slot") {
-			t.Errorf("got %q, want the INCR to have run and the script to be refused", reply)
+		if reply := c.do("EXEC"); !strings.HasPrefix(reply, "1 -ERR the script needs a key") {
+			t.Errorf("got %q, want the INCR to have run, and an error that no client repeats", reply)
 		}
 		c.want("GET $kruns", "0")
 	})
+}
+
+func TestTransactionThatWillNotRunDoesNotWaitForTheKeysOfItsScript(t *testing.T) {
+	for name, spoilt := range map[string]struct{ begin, reply string }{
+		"a watched key has changed": {"WATCH $kruns; INCR $kruns; MULTI", "nil"},
+		"a command was refused":     {"MULTI; GET", "-EXECABORT"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPages(t, nil, func(s *scene) {
+				c := s.dial()
+				c.do(spoilt.begin)
+				alone(c, flushTag)
+
+				began := time.Now()
+				if got, took := c.do("EXEC"), time.Since(began); !strings.Contains(got, spoilt.reply) || took > 0 {
+					t.Errorf("got %q after %v, want %s at once", got, took, spoilt.reply)
+				}
+			})
+		})
+	}
 }
 
 // operations is an engine.Listener that lists what it hears.
