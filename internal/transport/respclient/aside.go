@@ -2,8 +2,8 @@ package respclient
 
 import (
 	"maps"
+	"math"
 	"slices"
-	"time"
 )
 
 // A node that lacks a script asks the other members. If one of them is slow, the node refuses the command rather than let all
@@ -23,8 +23,8 @@ func sequenceOf(c *Call) sequence { return sequence{c.Sender, c.Slot} }
 
 // diversion is where the calls of a sequence go at present.
 type diversion struct {
-	to    *Pipeline     // nil until its first call is sent
-	until time.Duration // the latest deadline of its calls
+	to   *Pipeline // nil until its first call is sent
+	last uint64    // the number that its latest call has there
 }
 
 // asides are the diverted sequences of one Pipeline, and the Pipelines that take them.
@@ -58,7 +58,7 @@ func (a *asides) send(c *Call) {
 	if d.to == nil {
 		d.to = a.choose()
 	}
-	d.until = max(d.until, c.Deadline)
+	d.last = d.to.seq + 1
 	a.diverted[sequenceOf(c)] = d
 
 	d.to.track() // a steady Pipeline would ignore where a repeated call has to go
@@ -80,7 +80,9 @@ func (a *asides) choose() *Pipeline {
 }
 
 // endFinished ends the diversions that have no call left, either aside or among those that wait to be sent.
-func (a *asides) endFinished(held []*Call, now time.Duration) {
+// A call that has timed out still counts: the node will execute it, and its sender's next write must not come first.
+// It goes with its reply, or with its connection, which is given up once the node is silent.
+func (a *asides) endFinished(held []*Call) {
 	if len(a.diverted) == 0 {
 		return
 	}
@@ -90,8 +92,13 @@ func (a *asides) endFinished(held []*Call, now time.Duration) {
 		waiting[sequenceOf(c)] = true
 	}
 
+	oldest := map[*Pipeline]uint64{}
+	for _, p := range a.pipelines {
+		oldest[p] = p.oldestUnanswered()
+	}
+
 	maps.DeleteFunc(a.diverted, func(s sequence, d diversion) bool {
-		return !waiting[s] && (d.to == nil || d.to.isIdle() || now > d.until)
+		return !waiting[s] && (d.to == nil || d.last < oldest[d.to])
 	})
 }
 
@@ -123,4 +130,22 @@ func (p *Pipeline) isIdle() bool {
 	}
 
 	return len(p.held) == 0
+}
+
+// oldestUnanswered returns the lowest number of a call that is held or has no reply yet, even if it has timed out.
+func (p *Pipeline) oldestUnanswered() uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, c := range p.held {
+		oldest = min(oldest, c.seq)
+	}
+
+	for _, w := range p.wires {
+		for _, entry := range w.pending[w.head:] {
+			if entry.seq != 0 {
+				oldest = min(oldest, entry.seq)
+			}
+		}
+	}
+
+	return oldest
 }
