@@ -99,7 +99,7 @@ func Claim(eng *engine.Engine, tx *engine.Txn, q Queue, w *resp.Writer) bool {
 	if again > 0 {
 		tx.Plan(&need, again) // old and new exist side by side for a moment
 	}
-	if tx.Claim(&need) != nil && !claimForDeadlines(tx, q, &need) {
+	if tx.Claim(&need) != nil && !claimForDeadlines(eng, tx, q, &need) {
 		for i := range q.Len() {
 			cmd, args := q.Command(i)
 			tx.Select(q.DB(i))
@@ -109,38 +109,6 @@ func Claim(eng *engine.Engine, tx *engine.Txn, q Queue, w *resp.Writer) bool {
 		return false
 	}
 	return true
-}
-
-// claimForDeadlines follows a claim that has failed, and reports whether the transaction may run all the same. That
-// takes one whose only writes remove something or change deadlines, as they may in a full node.
-func claimForDeadlines(tx *engine.Txn, q Queue, need *engine.Need) bool {
-	first := false // a key or field may get its first deadline
-
-	for i := range q.Len() {
-		cmd, args := q.Command(i)
-		tx.Select(q.DB(i))
-
-		switch id := cmd.ID; {
-		case id == command.Persist, id == command.HPersist:
-		case id.Is(command.ChangesTTL):
-			stat, found := tx.Glance(args[1])
-			first = first || (found && stat.Deadline == 0)
-		case id == command.HGetEx, fieldUnits[id] != noExpire:
-			first = true
-		case writesValue(cmd, args):
-			return false
-		}
-	}
-
-	// Renewals need no memory, so they must not fail with the reserve.
-	return tx.ClaimForDeadlines(need) == nil || !first
-}
-
-// writesValue reports whether Claim plans memory for a command.
-func writesValue(cmd *command.Command, args [][]byte) (writes bool) {
-	eachWrite(cmd, args, func([]byte) int { return 0 }, func([]byte, int) { writes = true })
-
-	return writes || cmd.ID.Is(command.Script)
 }
 
 // claimPairs is Claim for the keys and values of one command.

@@ -153,7 +153,7 @@ func (q lineQueue) Command(i int) (*command.Command, [][]byte) {
 }
 
 func TestFullNodeRunsATransactionThatOnlyChangesTTLs(t *testing.T) {
-	n := newFullNode(t, "SET K "+strings.Repeat("v", 3000))
+	n := newFullNode(t, "SET K "+strings.Repeat("v", 3000)+"\nHSETEX hash EX 900 FIELDS 1 timed v\nHSET hash plain v")
 	n.line("EXPIRE key0 900")
 
 	want := func(runs bool, lines ...string) {
@@ -172,4 +172,28 @@ func TestFullNodeRunsATransactionThatOnlyChangesTTLs(t *testing.T) {
 	n.useUpReserve()
 	want(true, "GETEX key0 EX 1800", "PERSIST key0")
 	want(false, "EXPIRE key1 60", "EXPIRE key2 60")
+
+	// Beside a renewal, for which no memory is left to claim.
+	for line, runs := range map[string]bool{
+		"HEXPIRE hash 60 FIELDS 2 timed absent": true,
+		"HEXPIRE hash 60 XX FIELDS 1 plain":     true,
+		"HEXPIRE hash 0 FIELDS 1 plain":         true,
+		"HEXPIRE absent 60 FIELDS 1 plain":      true,
+		"HGETEX hash EX 60 FIELDS 1 timed":      true,
+		"HGETEX hash PERSIST FIELDS 1 plain":    true,
+		"HGETEX hash FIELDS 1 plain":            true,
+		"EXPIRE key1 60 XX":                     true,
+		"EXPIRE key1 0":                         true,
+		"GETEX key1":                            true,
+		"GETEX key1 PERSIST":                    true,
+		"EVAL_RO script 1 key1":                 true,
+		"HEXPIRE hash 60 FIELDS 2 timed plain":  false,
+		"HGETEX hash EX 60 FIELDS 1 plain":      false,
+		"EXPIRE key1 60 LT":                     false,
+		"GETEX key1 EX 60":                      false,
+		"EVAL script 1 key1":                    false,
+	} {
+		want(runs, "EXPIRE key0 1800", line)
+	}
+	want(true, "GET key1", "EVAL script 1 key0")
 }
