@@ -29,6 +29,17 @@ func (l *Ledger) Admit(n int64) bool {
 	return l.o.Process == nil || need <= l.o.Entries.Unused()
 }
 
+// Spares follows a refusal by Admit, which assumes that the rest of the process takes all of its Base. It reports
+// whether the process, as it is measured now, stays within its grant and leeway with n more bytes.
+func (l *Ledger) Spares(n int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	fits := func() bool { return l.excess(n-l.o.Leeway) <= min(l.outside, l.o.Entries.Unused()) }
+
+	return l.o.Process != nil && (fits() || (l.tidy(false) && fits()))
+}
+
 // Expect is Admit for memory that will be taken in any case.
 func (l *Ledger) Expect(n int64) {
 	l.mu.Lock()

@@ -72,6 +72,7 @@ type Process interface {
 // Options configure a Ledger.
 type Options struct {
 	Grant   int64   // bytes that the process may hold beside the limit of the entries
+	Leeway  int64   // how far Spares may go beyond the grant
 	Base    int64   // the least that Rest counts as
 	Entries Entries // nil if there are none: then a Ledger only collects garbage in time
 	Process Process // nil if it is somebody else's: then a Ledger neither measures, collects nor refuses

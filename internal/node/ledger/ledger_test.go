@@ -107,6 +107,23 @@ func TestEntriesDoNotGrowIntoMemoryThatIsStillResident(t *testing.T) {
 	})
 }
 
+func TestProcessSparesWhatIsLeftOfItsGrantAndLeeway(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.noEviction = true
+		w.o.Leeway = 2 * Step
+		w.live = 10
+		w.buffers = 12
+		w.garbage = 10
+
+		if admitted, spared := w.Admit(8*Step), w.Spares(8*Step); admitted || !spared {
+			t.Errorf("8 MiB are admitted: %v, and spared: %v; want them only spared", admitted, spared)
+		}
+		if w.Spares(9 * Step) {
+			t.Error("9 MiB are spared, want no more than the 8 that are left")
+		}
+	})
+}
+
 func TestGarbageDisplacesNoEntries(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.garbage = 100

@@ -29,6 +29,11 @@ func holds(t *testing.T, s *Server) int64 {
 		sum += int64(max(0, x.own+x.queueHeld+x.batchHeld-allowance))
 		return true
 	})
+	s.unsent.mu.Lock()
+	for _, shared := range s.unsent.all { // each reader has counted it as its own
+		sum -= int64((shared.readers - 1) * cap(shared.bytes))
+	}
+	s.unsent.mu.Unlock()
 	if st := s.Stats(); st.BufferBytes != sum || sum > st.BufferLimit {
 		t.Errorf("sessions hold %d bytes, the budget says %d, limit %d", sum, st.BufferBytes, st.BufferLimit)
 	}

@@ -110,12 +110,14 @@ func TestLargeRequestsDoNotWaitForEachOther(t *testing.T) {
 
 // fixedRoom has so many bytes for buffers.
 type fixedRoom struct {
-	size int64
-	held func() int64
+	size  int64
+	spare int64 // beyond size, for values
+	held  func() int64
 }
 
 func (r *fixedRoom) Count(held func() int64) { r.held = held }
 func (r *fixedRoom) Admit(n int64) bool      { return r.held()+n <= r.size }
+func (r *fixedRoom) Spares(n int64) bool     { return r.spare > 0 && r.held()+n <= r.size+r.spare }
 func (r *fixedRoom) Expect(int64)            {}
 func (r *fixedRoom) Mapped(int64)            {}
 

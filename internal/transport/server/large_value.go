@@ -7,7 +7,7 @@ import (
 
 // A reply that is one large value gets its room beforehand like any large reply, but it is never refused
 // for the lack of it, and no client is disconnected for its sake: see resp.Writer.Prefer. It waits only
-// while the entries can give no more room, and others are reading replies whose memory it will get.
+// while the process would exceed its bound, and others are reading replies whose memory it will get.
 
 // readerStall is how long a client may read nothing of a large value while others wait for its memory.
 const readerStall = time.Second
@@ -61,13 +61,13 @@ func (s *Session) waitsForValueBuffer(size int) bool {
 	return int64(size) <= srv.budget.limit && s.anotherReadsAValue()
 }
 
-// takeValueBuffer moves the replies into a booked buffer of size bytes, if the entries can give the room
-// or anyway is set.
+// takeValueBuffer moves the replies into a booked buffer of size bytes, if the entries can give the room,
+// the process has it to spare, or anyway is set.
 func (s *Session) takeValueBuffer(size int, anyway bool) bool {
 	// Even a buffer that is used again needs its room: it was garbage until now. It is taken first, since
 	// asking for room may collect the garbage.
 	buf := s.srv.largePool.reuse(size)
-	if !s.askRoom(size) && !anyway {
+	if !s.askRoom(size) && !anyway && !s.srv.ledger.Spares(int64(max(0, size-cap(buf)))) {
 		s.srv.largePool.put(buf)
 		return false
 	}

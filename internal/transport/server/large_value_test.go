@@ -62,6 +62,26 @@ func TestReadersOfALargeValueEachHeldACopy(t *testing.T) {
 	})
 }
 
+func TestReadersOfALargeValueTakeNoTurnsWhileTheProcessHasMemoryToSpare(t *testing.T) {
+	withValue(t, 0, func(t *testing.T, s *Server, get func() *peerConn, value string) {
+		s.ledger.(*fixedRoom).spare = 9 << 20
+		s.SetHeadroom(1 << 30) // so that they share no copy
+
+		var readers []*peerConn
+		for range 8 {
+			readers = append(readers, get())
+		}
+
+		if copies := s.Stats().BufferBytes / int64(len(value)); copies != 4 {
+			t.Errorf("%d readers have got their reply, want the 4 that fit", copies)
+		}
+
+		for _, c := range readers {
+			c.expect(value)
+		}
+	})
+}
+
 func TestReadersOfALargeValueAllWentAheadOnceOneHadNoRoom(t *testing.T) {
 	for _, tc := range []struct {
 		name string

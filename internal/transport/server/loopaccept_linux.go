@@ -99,7 +99,6 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 
 func (l *rawListener) addLoop(s *Server, io string) (err error) {
 	added := &loop{srv: s, loopPool: &l.loopPool, loopIndex: len(l.loops), io: poller.Plain{}, workers: workers{next: make(chan *loopConn)}}
-	added.unsent = unsentReplies{budget: &s.budget, pool: &s.largePool}
 	if io == IOUring {
 		if added.io, err = poller.OpenUring(); err != nil {
 			return err

@@ -88,15 +88,13 @@ func (c *loopConn) handOver(buf []byte, n int) chunk {
 	}
 
 	// The rest has no capacity left, or the queue would append to what other clients read too.
-	large := c.l.unsent.hold(buf)
+	large := c.srv.unsent.hold(buf)
 	return chunk{rest: slices.Clip(large.bytes[n:]), size: cap(large.bytes), large: large}
 }
 
 // release gives the buffer of a chunk up.
 func (c *loopConn) release(q *chunk) {
-	if q.large != nil {
-		c.l.unsent.release(q.large)
-	}
+	c.srv.unsent.release(q.large)
 	c.keepSent(q.from)
 }
 

@@ -4,6 +4,7 @@ package server
 type Ledger interface {
 	Count(held func() int64)
 	Admit(n int64) bool
+	Spares(n int64) bool
 	Expect(n int64)
 	Mapped(n int64)
 }

@@ -82,10 +82,11 @@ type stdTransport struct {
 
 	flushing atomic.Bool // a flusher exists; set by the session only
 
-	room     sync.Cond // signalled when queue shrinks; uses mu
-	queue    []byte    // replies that the flusher has not taken yet
-	inFlight int       // bytes that the flusher has taken and not written yet
-	sendErr  error     // why the flusher gave up
+	room     sync.Cond    // signalled when queue shrinks; uses mu
+	queue    []byte       // replies that the flusher has not taken yet
+	inFlight int          // bytes that the flusher has taken and not written yet
+	large    *unsentReply // what queue is the end of, or nil
+	sendErr  error        // why the flusher gave up
 }
 
 func newStdTransport(srv *Server, s *Session, conn net.Conn) *stdTransport {

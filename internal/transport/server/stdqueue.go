@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -77,6 +78,11 @@ func (t *stdTransport) enqueue(buf []byte, n int) error {
 	default:
 		// A large reply is handed over, not copied: the session may wait long
 		// for room and would hold it all the time.
+		if cap(buf) > largeSize {
+			t.large = t.srv.unsent.hold(buf)
+			buf = t.large.bytes
+			b = slices.Clip(buf[n:]) // others may read it too
+		}
 		t.queue, t.s.w.Buf = b, nil
 		t.account(len(t.in)+t.lists, cap(buf), t.batchHeld, true)
 	}
@@ -102,6 +108,8 @@ func (t *stdTransport) growQueue(size int) bool {
 		}
 	}
 	t.queue = append(make([]byte, 0, room), t.queue...)
+	t.srv.unsent.release(t.large)
+	t.large = nil
 	return true
 }
 
@@ -115,6 +123,8 @@ func (t *stdTransport) flushQueue() {
 			batch, t.batchHeld = nil, 0
 		}
 		batch, t.queue = t.queue, batch[:0]
+		large := t.large
+		t.large = nil
 		t.inFlight = len(batch)
 		t.account(t.own, t.batchHeld, t.queueHeld, true)
 		t.mu.Unlock()
@@ -124,7 +134,13 @@ func (t *stdTransport) flushQueue() {
 		}
 		t.mu.Lock()
 		t.sendErr = err
+		if large != nil {
+			t.srv.unsent.release(large)
+			batch = nil
+		}
 	}
+	t.srv.unsent.release(t.large)
+	t.large = nil
 	t.queue, t.inFlight = nil, 0
 	t.srv.largePool.put(batch)
 	t.account(t.own, 0, 0, true)

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"slices"
+	"sync"
 )
 
 // unsentReply is a large reply that one or more clients have not read yet.
@@ -11,17 +12,22 @@ type unsentReply struct {
 	readers int
 }
 
-// unsentReplies are those of one loop. The many readers of a large value get the same bytes, and slow ones would keep
+// unsentReplies are those of a server. The many readers of a large value get the same bytes, and slow ones would keep
 // a copy each. With one copy for all, they leave the memory to other readers, who would otherwise wait for their turn.
 type unsentReplies struct {
 	budget *budget
 	pool   *largePool
-	all    []*unsentReply
+
+	mu  sync.Mutex
+	all []*unsentReply
 }
 
 // hold takes the buffer of a reply, and returns one with the same bytes, which may be another reader's. The caller
 // books that as if it were its own.
 func (u *unsentReplies) hold(buf []byte) *unsentReply {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
 	same := -1
 	if u.budget.tight() { // with memory to spare, a copy costs less than a comparison
 		same = slices.IndexFunc(u.all, func(r *unsentReply) bool { return bytes.Equal(r.bytes, buf) })
@@ -42,8 +48,15 @@ func (u *unsentReplies) hold(buf []byte) *unsentReply {
 	return r
 }
 
-// release ends one hold, and precedes the end of its booking.
+// release ends one hold, and precedes the end of its booking. r may be nil.
 func (u *unsentReplies) release(r *unsentReply) {
+	if r == nil {
+		return
+	}
+
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
 	r.readers--
 	if r.readers > 0 {
 		u.budget.held.Add(int64(cap(r.bytes)))

@@ -6,11 +6,17 @@ import (
 )
 
 func TestSlowReadersOfOneValueLeaveRoomForAnotherReader(t *testing.T) {
+	for _, io := range []string{IOEpoll, IOStd} {
+		t.Run(io, func(t *testing.T) { shareOneValue(t, io) })
+	}
+}
+
+func shareOneValue(t *testing.T, io string) {
 	const size = 8 << 20 // more than the kernel takes for a client that does not read
 	const room = 2*size + size/2
 
 	value := strings.Repeat("v", size)
-	s, _ := start(t, Options{IO: IOEpoll, Loops: 1, Handler: preferring{value: value}})
+	s, _ := start(t, Options{IO: io, Loops: 2, Handler: preferring{value: value}})
 	s.SetLedger(&fixedRoom{size: room})
 	s.SetHeadroom(size)
 
