@@ -28,6 +28,11 @@ var errGone = errors.New("the member is gone")
 // DialAnew opens a connection to any process of a node, which need not be in the View. It dials again and again until
 // the node's machine answers or ctx ends: a link comes up a moment before its routes do. The caller closes the connection.
 func (l *Conns) DialAnew(ctx context.Context, m topology.Member) (*respclient.Conn, error) {
+	return l.DialEvery(ctx, m, redialGap)
+}
+
+// DialEvery is DialAnew with another time between its dials.
+func (l *Conns) DialEvery(ctx context.Context, m topology.Member, gap time.Duration) (*respclient.Conn, error) {
 	type result struct {
 		conn *respclient.Conn
 		err  error
@@ -52,7 +57,7 @@ func (l *Conns) DialAnew(ctx context.Context, m topology.Member) (*respclient.Co
 		}
 	}
 
-	again := time.NewTicker(redialGap)
+	again := time.NewTicker(gap)
 	defer again.Stop()
 
 	dials.Go(dial) // each ends with ctx

@@ -9,7 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// This file is the check of a node that has had neither peers nor clients; seclusion.go says when it is due.
+// This file is the check after a cut. seclusion.go says when it is due for a node without clients, and isolation.go for one with.
 //
 // After a freeze the barrier alone can ask, since the View still has the members and their connections work. After a cut
 // the node may have dropped them all. So it first looks for them, and learns from their answers whether it may give up
@@ -18,6 +18,9 @@ import (
 // catchUpLimit bounds the time for which a replaced node refuses commands. A partition heals sooner, unless gossip
 // stays cut, and then both sides have to serve.
 const catchUpLimit = timing.Patience
+
+// servingCatchUpLimit takes its place for a node that has served through the cut, whose clients feel every second.
+const servingCatchUpLimit = timing.Call
 
 // witnesses returns whom a node asks after a cut: some members of its View, and those that it has dropped.
 func (w *Watch) witnesses() []topology.Member {
@@ -42,6 +45,11 @@ func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) 
 	// The barrier can be busy for a second, if this node has just dropped its members. The calls must not wait for it.
 	c.suspensions = w.p.Barrier.Counts().Suspensions
 
+	limit := catchUpLimit
+	if w.gate.seclusion.served.Load() {
+		limit = servingCatchUpLimit
+	}
+
 	tick := time.NewTicker(timing.Tick)
 	defer tick.Stop()
 
@@ -58,7 +66,9 @@ func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) 
 			return c.conclude(silent)
 		case c.outdated() && w.gate.Silent():
 			return lostAgain
-		case time.Since(began) >= catchUpLimit:
+		case (time.Since(began) >= limit) && !c.outdated(): // the witnesses are slow
+			return alone
+		case time.Since(began) >= limit:
 			w.p.Logger.Warn("this node was replaced and cannot rejoin, although members answer; it serves on by itself", "advice", "check that the gossip port is open")
 			return apart
 		}

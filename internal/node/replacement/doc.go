@@ -4,7 +4,7 @@
 //	notices an absence                        asks                 reads the answers
 //	standstill  gate.go, starved.go           poll.go    Report    the barrier: Watch.recheck, check.go
 //	cut         isolation.go, seclusion.go                         the server, on late writes
-//	            suspicion.go                                       steady-after
+//	            lookout.go, suspicion.go                           steady-after
 //
 // Each reader has its own rule for witnesses that stay silent. The Gate holds requests until the barrier has taken
 // over. tenures.go and dropped.go remember who has left the View, and stranded.go a start without the cluster.

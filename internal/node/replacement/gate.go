@@ -58,6 +58,7 @@ func NewGate(c *selfcheck.Clock, holdDown time.Duration) *Gate {
 	g := &Gate{clock: c, limit: max(cmp.Or(holdDown, defaultHoldDown), minGateLimit), wake: await.NewSignal(),
 		renewed: make(chan struct{}), tell: func(time.Time) {}}
 	g.until.Store(gateOpen)
+	g.isolation.begun = await.NewSignal()
 	g.seclusion.asked = await.NewSignal()
 	g.seclusion.excused.Store(-1)
 	return g

@@ -10,8 +10,11 @@ import (
 )
 
 // A node is isolated when none of several members has answered for so long that they may do without it. If it has
-// clients it serves on, and asks for its slots again when the network returns. Its old entries must be out of reach
-// before the members send their own clients to it. They take it back only after a probe, so the probe waits.
+// clients it serves on. But they may be a mere health check, and the users come back with the network. So at the
+// first answer of a member, which lookout.go seeks, it makes the check of a secluded node.
+//
+// If a member's probe comes first, or the check has led nowhere, the node asks for its slots while it serves. Its old entries
+// must be out of reach before the members send their own clients to it. They take it back only after a probe, so the probe waits.
 
 // probeHold bounds that wait, so that the node does not count as slow for it.
 const probeHold = timing.Slow - timing.Tick
@@ -27,12 +30,19 @@ const (
 type isolation struct {
 	stage   atomic.Uint32
 	began   atomic.Int64
+	since   atomic.Int64    // the last answer of a peer before it
+	begun   await.Signal    // wakes the lookout
 	changed await.Broadcast // the stage has moved on from probed
+
+	// A check holds the node's clients up, so one that has led nowhere is not repeated for the same reason.
+	heardInVain atomic.Bool // peers answer, but none is a witness of the cut: a new node has come, say
+	apart       atomic.Bool // witnesses answer, but the node cannot rejoin them
 }
 
-// watchIsolation follows each tick, and calls recheck at the end of an isolation.
+// watchIsolation follows each tick, and ends an isolation by a check or by recheck.
 func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 	i := &g.isolation
+	secluded := g.secluded() // first, or a check that is just ending could leave its stage behind
 	stage := i.stage.Load()
 	silent := g.Silent()
 
@@ -40,13 +50,31 @@ func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 	case stage == connected:
 		if silent && c.members > 2 && c.suspects { // of two nodes, neither is the one that is cut off
 			i.began.Store(int64(g.clock.Elapsed()))
+			i.since.Store(g.heard.Load())
+			i.heardInVain.Store(false)
+			i.apart.Store(false)
 			i.stage.Store(cutOff)
+			i.begun.Notify()
 		}
-	case g.secluded(): // its check does the same
+	case secluded: // its check does the same
+	case !silent && !i.heardInVain.Load() && i.awaitsCheck():
+		g.checkAfterIsolation()
 	case c.members > 1 && (!silent || stage == probed):
 		recheck(Absence{Isolated: g.isolatedFor()})
 		g.endIsolation()
 	}
+}
+
+// awaitsCheck tells whether the answer of a witness would begin a check.
+func (i *isolation) awaitsCheck() bool { return (i.stage.Load() != connected) && !i.apart.Load() }
+
+// checkAfterIsolation says that the network is back. Commands on keys wait from now on, if the node has served in isolation.
+func (g *Gate) checkAfterIsolation() {
+	if !g.secluded() && g.isolation.awaitsCheck() {
+		g.seclusion.seclude(g.isolation.since.Load())
+	}
+
+	g.beginCheck()
 }
 
 // isolatedFor returns the length of the present isolation; 0 if there is none.

@@ -180,7 +180,7 @@ func (w *Watch) seesAlive(id topology.NodeID) bool {
 	})
 }
 
-// askAfterCut allows that this node has dropped the witness, and that another process has taken its place.
+// askAfterCut is the question for a network that may be about to return.
 func (w *Watch) askAfterCut(ctx context.Context, m topology.Member, since time.Time) testimony {
 	conn, err := w.p.Conns.DialAnew(ctx, m)
 	if err != nil {
@@ -188,6 +188,24 @@ func (w *Watch) askAfterCut(ctx context.Context, m topology.Member, since time.T
 	}
 	defer conn.Close()
 
+	return w.hearWitness(ctx, conn, m, since)
+}
+
+// askEvery is askAfterCut with a time between its dials.
+func (w *Watch) askEvery(gap time.Duration) question {
+	return func(ctx context.Context, m topology.Member, since time.Time) testimony {
+		conn, err := w.p.Conns.DialEvery(ctx, m, gap)
+		if err != nil {
+			return placeUnknown
+		}
+		defer conn.Close()
+
+		return w.hearWitness(ctx, conn, m, since)
+	}
+}
+
+// hearWitness allows that this node has dropped the witness, and that another process has taken its place.
+func (w *Watch) hearWitness(ctx context.Context, conn *respclient.Conn, m topology.Member, since time.Time) testimony {
 	switch says := w.askTenure(ctx, conn, since); {
 	case says == placeUnknown:
 		return placeUnknown

@@ -14,7 +14,7 @@ import (
 // A node that hears no peer cannot tell a partition from an unplugged cable, but its clients can tell it. While they
 // send commands on keys there is a second side, and the node serves it. If they are silent too, the node is secluded:
 // it is as good as frozen, and its next command is most likely the first through a network that has just returned. So
-// that command waits until the members have been asked.
+// that command waits until the members have been asked. A node with clients gets the same check when a member answers again.
 //
 //	used <-> unused -> due -> checking -> outdated
 //	           ^                 |           |
@@ -58,6 +58,7 @@ type seclusion struct {
 	since   atomic.Int64 // the last answer of a peer before the seclusion
 	began   atomic.Int64 // when the latest check did
 	excused atomic.Int64 // a check has let the node serve on; no other is due until a peer answers after this time
+	served  atomic.Bool  // the check ends an isolation in which the node had clients
 
 	usedAt time.Duration // the last tick that followed a command; it belongs to run
 }
@@ -85,6 +86,7 @@ func (g *Gate) watchSeclusion(misses bool) {
 	idle := now-s.usedAt >= g.limit
 	if misses && idle && heard > s.excused.Load() && s.phase.Load() == unused {
 		s.since.Store(heard)
+		s.served.Store(false)
 		s.phase.CompareAndSwap(unused, due)
 	}
 }
@@ -95,6 +97,16 @@ func (g *Gate) mayBecomeSecluded() bool {
 }
 
 func (g *Gate) secluded() bool { return g.seclusion.phase.Load() >= due }
+
+// seclude makes a check due although the node has clients. since is the last answer of a peer before the cut.
+func (s *seclusion) seclude(since int64) {
+	s.since.Store(since)
+	s.served.Store(true)
+
+	for phase := s.phase.Load(); phase < due; phase = s.phase.Load() { // commands and ticks change it meanwhile
+		s.phase.CompareAndSwap(phase, due)
+	}
+}
 
 // beginCheck does nothing unless one is due.
 func (g *Gate) beginCheck() {
@@ -128,8 +140,10 @@ func (g *Gate) runChecks(ctx context.Context, check func(silent, isolated time.D
 		switch result {
 		case alone:
 			s.excused.Store(heard)
+			g.isolation.heardInVain.Store(!g.Silent())
 		case apart:
 			s.excused.Store(int64(g.clock.Elapsed() + timing.Answer)) // the last dials of the check are still under way
+			g.isolation.apart.Store(true)
 		case rejoined:
 			g.endIsolation()
 		case lostAgain:

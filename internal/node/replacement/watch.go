@@ -3,6 +3,7 @@ package replacement
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -21,6 +22,7 @@ type Barrier interface {
 // Conns is the part of peer.Conns that does without the connections from before a cut.
 type Conns interface {
 	DialAnew(ctx context.Context, m topology.Member) (*respclient.Conn, error)
+	DialEvery(ctx context.Context, m topology.Member, gap time.Duration) (*respclient.Conn, error)
 	Reconnect()
 	ReconnectTo(addr string)
 }
@@ -73,6 +75,11 @@ func NewWatch(p Parts) *Watch { return &Watch{p: p, gate: p.Gate} }
 
 // Run keeps the gate open until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
+	var looking sync.WaitGroup
+	defer looking.Wait()
+	l := lookout{gate: w.gate, witnesses: w.witnesses, ask: w.askEvery}
+	looking.Go(func() { l.run(ctx) }) // ends with ctx
+
 	w.gate.run(ctx, watched{
 		cluster: w.cluster,
 		recheck: func(a Absence) { w.recheck(ctx, a) },

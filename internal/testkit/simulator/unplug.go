@@ -17,11 +17,13 @@ const (
 	// backWithin is how long after its return an unplugged node may hold or refuse reads. Connections from before the
 	// cut stay silent for longer.
 	backWithin = 2 * time.Second
+	// noticedWithin is how long after its return a node that has served on may still give its own clients old values.
+	noticedWithin = 150 * time.Millisecond
 )
 
 // unplugAndRead cuts a node off from its members and all clients, and changes and deletes keys on the other side. From the
 // moment at which it is plugged in again, nobody may read an old value, and there is no excuse. With local=yes a
-// client on its own machine keeps it serving; only those that go where the members send them are judged then.
+// health check on its own machine keeps it serving. Until noticedWithin, only clients that go where the members send them are judged then.
 // It has keys of its own, because the others may be old after a split.
 func (w *world) unplugAndRead(a Act) bool {
 	victim, others := w.amongCalm(a)
@@ -49,7 +51,14 @@ func (w *world) unplugAndRead(a Act) bool {
 
 	w.plugIn(victim, others)
 	if local {
-		w.readAfterReturn(victim, others, changed, func() *process { return firstChoice(victim, others[0]) })
+		noticed := time.Now().Add(noticedWithin)
+		w.readAfterReturn(victim, others, changed, func() *process {
+			if time.Now().After(noticed) {
+				return victim
+			}
+
+			return firstChoice(victim, others[0])
+		})
 	} else {
 		w.readAfterReturn(victim, others, changed, func() *process { return victim })
 	}
