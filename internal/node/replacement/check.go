@@ -19,8 +19,8 @@ import (
 // stays cut, and then both sides have to serve.
 const catchUpLimit = timing.Patience
 
-// servingCatchUpLimit takes its place for a node that has served through the cut, whose clients feel every second.
-const servingCatchUpLimit = timing.Call
+// rejoinLimit is how long a node that has served through the cut waits for a witness to be back in its View.
+const rejoinLimit = timing.Call
 
 // witnesses returns whom a node asks after a cut: some members of its View, and those that it has dropped.
 func (w *Watch) witnesses() []topology.Member {
@@ -45,11 +45,6 @@ func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) 
 	// The barrier can be busy for a second, if this node has just dropped its members. The calls must not wait for it.
 	c.suspensions = w.p.Barrier.Counts().Suspensions
 
-	limit := catchUpLimit
-	if w.gate.seclusion.served.Load() {
-		limit = servingCatchUpLimit
-	}
-
 	tick := time.NewTicker(timing.Tick)
 	defer tick.Stop()
 
@@ -66,9 +61,7 @@ func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) 
 			return c.conclude(silent)
 		case c.outdated() && w.gate.Silent():
 			return lostAgain
-		case (time.Since(began) >= limit) && !c.outdated(): // the witnesses are slow
-			return alone
-		case time.Since(began) >= limit:
+		case time.Since(began) >= c.limit():
 			w.p.Logger.Warn("this node was replaced and cannot rejoin, although members answer; it serves on by itself", "advice", "check that the gossip port is open")
 			return apart
 		}
@@ -84,6 +77,16 @@ func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) 
 	}
 
 	return alone
+}
+
+// limit returns how long the check may last. The clients of a node that has served feel every second of it. But once
+// it has rejoined, only the barrier is still at work, which takes seconds on a starved machine. Giving up then would serve old values.
+func (c *placeCheck) limit() time.Duration {
+	if c.w.gate.seclusion.served.Load() && c.outdated() && !c.knowsAWitness() {
+		return rejoinLimit
+	}
+
+	return catchUpLimit
 }
 
 // outdated tells whether this node and a witness have done without each other.

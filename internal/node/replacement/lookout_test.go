@@ -134,7 +134,7 @@ func TestLookoutFindsTheOneWitnessThatIsLeft(t *testing.T) {
 func TestCheckThatCouldNotRejoinIsNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := lookOut(t, func(*Gate) outcome {
-			<-time.After(servingCatchUpLimit)
+			<-time.After(rejoinLimit)
 			return apart
 		})
 		pass(time.Minute)

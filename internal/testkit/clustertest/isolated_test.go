@@ -92,6 +92,23 @@ func TestNodeWithAHealthCheckGivesNoOldValuesOnceItsNetworkIsBack(t *testing.T) 
 	}
 }
 
+// Starved machines need seconds for the handover, long after membership has found the others.
+func TestIsolatedNodeThatHasRejoinedWaitsForSlowMembers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		questions := slowQuestions{quickTenure: true, delay: 6 * time.Second}
+		u := newUnplugged(t, s, 3, questions.install)
+		_, stop := u.checkHealth(time.Second)
+		defer stop()
+
+		u.replaceZ(20 * time.Second)
+		questions.slowFor(6 * time.Second)
+		u.unblock()
+		pass(4 * time.Second)
+
+		u.keepReading(map[string]func() (string, error){"GET": u.reader("z:7001", "GET|"+u.ofZ)})
+	})
+}
+
 func TestBothSidesOfAPartitionServeWithoutAPause(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		u := newUnplugged(t, s, 3)
@@ -108,7 +125,7 @@ func TestBothSidesOfAPartitionServeWithoutAPause(t *testing.T) {
 }
 
 func TestIsolatedNodeServesAgainAfterFiveSecondsIfGossipStaysCut(t *testing.T) {
-	for _, lasts := range []time.Duration{20 * time.Second, 70 * time.Second} {
+	for _, lasts := range []time.Duration{20 * time.Second, 42 * time.Second, 70 * time.Second} {
 		t.Run(lasts.String(), func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				const gossipOfZ = "gossip of z"

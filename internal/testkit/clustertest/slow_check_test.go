@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net"
 	"sync/atomic"
@@ -14,7 +15,8 @@ import (
 // slowQuestions delays the calls by which z asks for its place. Probes pass, as between machines that are short of CPU.
 type slowQuestions struct {
 	slow        atomic.Bool
-	quickTenure bool // only the barrier's calls are slow
+	quickTenure bool          // only the barrier's calls are slow
+	delay       time.Duration // of each call; 0: two seconds
 }
 
 func (q *slowQuestions) slowFor(d time.Duration) {
@@ -46,7 +48,7 @@ type slowQuestionConn struct {
 func (c *slowQuestionConn) Write(b []byte) (int, error) {
 	tenure := bytes.Contains(b, []byte("RC.TENURE")) && !c.questions.quickTenure
 	if c.questions.slow.Load() && (tenure || bytes.Contains(b, []byte("RC.RELEASE"))) {
-		pass(2 * time.Second)
+		pass(cmp.Or(c.questions.delay, 2*time.Second))
 	}
 
 	return c.Conn.Write(b)
