@@ -161,6 +161,7 @@ func (b *Barrier) noteBackups(holder Peer, list []ExportedSlots) {
 			}
 
 			all.backup = offer
+			all.backupAsk = b.pending[holder.ID].ID
 			b.unmerged[slot] = all
 		}
 	}

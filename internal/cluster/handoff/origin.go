@@ -33,8 +33,11 @@ func (o *Origin) KeptBy(p Peer) bool { return o.Giver == p || o.Backup == p }
 
 // Moves is what package transfer does for reserves and backups.
 type Moves interface {
-	// NoteOrigin is called before the slot is served.
+	// NoteOrigin is called before the slot is served. The zero Origin says that nothing which was
+	// kept for it so far is of use any more.
 	NoteOrigin(slot uint16, o Origin)
+	// Unfetched returns the imports of a slot since then that have not brought all entries; self is this process.
+	Unfetched(slot uint16, self uint64) []reconcile.Unfetched
 	// StandBy lets processes fetch the copies of a slot, should they ever ask; nil: nobody.
 	StandBy(slot uint16, to []Export)
 }
@@ -42,7 +45,7 @@ type Moves interface {
 // listedRules are the cases of the merge in which keys go by their fingerprints, or not at all.
 const listedRules reconcile.Rules = 1<<reconcile.RuleUntouched | 1<<reconcile.RuleChanged | 1<<reconcile.RuleLaterWrite |
 	1<<reconcile.RuleCopiesYield | 1<<reconcile.RuleLeftOver | 1<<reconcile.RuleStoppedBefore | 1<<reconcile.RuleAnyTime |
-	1<<reconcile.RuleRenewed
+	1<<reconcile.RuleRenewed | 1<<reconcile.RuleUnfetched
 
 // isSteady tells whether this node and a process both keep copies through moves and returns.
 func (b *Barrier) isSteady(p Peer) bool { return b.o.Steady != nil && b.o.Steady(p) }
@@ -102,7 +105,7 @@ func (o *Origin) listDifferences(branches []reconcile.Branch, results []reconcil
 	}
 
 	o.Outdated = slices.Collect(maps.Keys(result.Changed))
-	if !result.Copies {
+	if !result.Copies || result.Only == nil { // without Only, all that goes is among the outdated
 		return
 	}
 

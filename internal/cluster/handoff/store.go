@@ -66,6 +66,7 @@ type Slots interface {
 type Import struct {
 	From       Export
 	Backup     Export                // has the same entries, should the source vanish; zero: nobody
+	BackupAsk  uint64                // to which its holder has agreed
 	Filter     reconcile.Filter      // of what must stay out
 	Remainders []reconcile.Remainder // of the source, and those that it takes from in turn
 	Replace    bool                  // what comes is likely to be newer than what is here

@@ -99,6 +99,10 @@ func (r *Inventory) Localize(sent, received int64) {
 		for j := range p.Lags {
 			early(&p.Lags[j].Since)
 		}
+		p.Unfetched = slices.Clone(p.Unfetched)
+		for j := range p.Unfetched {
+			late(&p.Unfetched[j].Since) // with the changes that it is compared with
+		}
 	}
 	for id, until := range r.Absent {
 		early(&until)
@@ -139,7 +143,7 @@ func (r *Inventory) lastHandover() (at int64) {
 }
 
 // Encode writes the inventory in format 1, which every release reads, and with a Roster appends
-// format 2, and formats 3 to 9 if they have anything to say. Later formats may append to that.
+// format 2, and formats 3 to 10 if they have anything to say. Later formats may append to that.
 func (r *Inventory) Encode() []byte {
 	c := coder{buf: make([]byte, 0, r.usualSize())}
 	c.inventory(r)
@@ -203,6 +207,7 @@ func (c *coder) inventory(r *Inventory) {
 	c.format7(r)
 	c.format8(r)
 	c.format9(r)
+	c.format10(r)
 }
 
 // appendix begins what a later format appends, with its number. It returns false if the writer does not need that

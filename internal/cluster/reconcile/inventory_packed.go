@@ -141,7 +141,7 @@ func (k *packedParts) pack(p, former *Part) packedPart {
 
 // isUnique reports whether a part has anything that is not worth comparing, since it is about the slot's own keys.
 func (p *Part) isUnique() bool {
-	return p.Changes.Len() > 0 || len(p.Remainders) > 0 || len(p.Lags) > 0 || p.Missed != nil
+	return p.Changes.Len() > 0 || len(p.Remainders) > 0 || len(p.Lags) > 0 || p.Missed != nil || len(p.Unfetched) > 0
 }
 
 // isLike compares two parts that are not unique, except for the fields of packedPart.

@@ -67,7 +67,7 @@ func stable(t *testing.T, b []byte) {
 func TestDamagedInventories(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
-		b := []*Inventory{sample(), sample8(), sample9()}[r.IntN(3)].Encode()
+		b := []*Inventory{sample(), sample8(), sample9(), sample10()}[r.IntN(4)].Encode()
 		for range 1 + r.IntN(3) {
 			b[r.IntN(len(b))] = byte(r.Uint32())
 		}
@@ -80,5 +80,6 @@ func FuzzDecode(f *testing.F) {
 	f.Add(sample2().Encode())
 	f.Add(sample8().Encode())
 	f.Add(sample9().Encode())
+	f.Add(sample10().Encode())
 	f.Fuzz(stable)
 }

@@ -17,7 +17,8 @@ const never = math.MaxInt64
 // judge holds the entries of branch i against what the others have changed.
 func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Result) {
 	b := &branches[i]
-	if b.Entries == 0 && len(b.Handovers) == 0 {
+	empty := b.Entries == 0 && len(b.Unfetched) == 0 // copies that it has yet to fetch must inherit its age and its doubts
+	if empty && len(b.Handovers) == 0 {
 		return Result{Drop: true}
 	}
 	for j := range branches {
@@ -29,7 +30,7 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 			f.Served = f.Served || f.counted > before && b.servedAfter(other)
 		}
 	}
-	if b.Entries == 0 {
+	if empty {
 		return Result{Drop: true, earliest: f.earliest}
 	}
 	if b.Overtaken != 0 {

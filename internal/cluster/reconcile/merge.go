@@ -81,6 +81,7 @@ const (
 	RuleVoided
 	RuleTwinValues
 	RuleRenewed
+	RuleUnfetched
 	RuleCount
 )
 
@@ -108,6 +109,7 @@ var RuleNames = [RuleCount]string{
 	"entries of a newcomer go for its voided changes",
 	"values that a stand-in took from a linked cluster give way",
 	"an entry gives way to one that was renewed",
+	"copies stay that their original had not fetched",
 }
 
 // Rules is a set of rules.

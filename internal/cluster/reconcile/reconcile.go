@@ -117,6 +117,8 @@ type Branch struct {
 	Lags []Lag
 	// Missed is that for a branch of copies, once their owner has told the merging node; else nil.
 	Missed *Missed
+	// Unfetched are the imports that its holder had not finished. No merge passes them on.
+	Unfetched []Unfetched
 }
 
 // Unknown is a branch of a process whose release keeps no change log.

@@ -32,6 +32,7 @@ func preferRenewed(now int64, branches []Branch, results []Result, covered func(
 		for j := range branches {
 			if j != i && len(branches[j].Changes.Renewals) > 0 {
 				since[j] = horizonOf(now, &branches[i], &branches[j], covered, &f.Rules).listed
+				since[j] = min(since[j], branches[i].takenAt(&branches[j])) // a reserve may lack all that came later
 			}
 		}
 

@@ -10,6 +10,9 @@ func (r *Inventory) usualSize() int {
 		for _, rest := range p.Remainders {
 			size += 24 + 4*(len(rest.Changed)+len(rest.Only))
 		}
+		for _, u := range p.Unfetched {
+			size += 40 + 4*u.Len()
+		}
 	}
 	return size
 }

@@ -117,6 +117,7 @@ func (b *Branch) withoutHeard(missed *Missed, since int64) *Branch {
 }
 
 // yieldCopies lets the copies of a gap go, except for those that clients have changed or renewed, and that are sound.
+// Those stay too that their original had yet to fetch.
 func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 	sound, exact := b.soundCopies(g, branches, map[*Branch]bool{})
 
@@ -137,8 +138,12 @@ func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 		}
 	}
 
-	f.Only = only
-	f.Drop = len(only) == 0
+	if original, u := b.unfinishedOriginal(g, branches); u != nil {
+		f.keepUnfetched(original, u, only)
+	} else {
+		f.Only = only
+	}
+	f.Drop = f.Only != nil && len(f.Only) == 0
 	f.Copies = true
 	f.Rules.add(RuleCopiesYield)
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 // A giver that is to keep the copies of a slot retains its entries as a reserve (handoff/reserve.go).
@@ -46,6 +48,32 @@ func (t *Transfer) NoteOrigin(slot uint16, o handoff.Origin) {
 	defer t.mu.Unlock()
 
 	t.setOrigin(slot, origin{o, t.eng.Now()})
+	if o.Giver == (handoff.Peer{}) && o.Backup == (handoff.Peer{}) {
+		t.unfinished.forget(slot)
+	}
+}
+
+// noteImport follows the opening of a window whose source may come to stand in for this node. mu is held.
+func (t *Transfer) noteImport(w *Window) {
+	if t.o.Replicated && t.has(w.From.Peer, feature.UnfetchedCopies) {
+		t.unfinished.begin(w.slot, w.sieve, &w.Import, w.listsFrom)
+	}
+}
+
+// forgetImports precedes a removal of entries that the change log will not show. Copies must not bring those back.
+func (t *Transfer) forgetImports(slot uint16) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.unfinished.forget(slot)
+}
+
+// Unfetched implements handoff.Moves.
+func (t *Transfer) Unfetched(slot uint16, self uint64) []reconcile.Unfetched {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return t.unfinished.describe(slot, self)
 }
 
 // setOrigin runs under mu.

@@ -56,6 +56,7 @@ func (t *Transfer) Remove(slot uint16, f reconcile.Filter, why handoff.Reason) {
 	if f.IsZero() {
 		return
 	}
+	t.forgetImports(slot)
 	for _, w := range t.imports(slot) {
 		w.filtering.Lock()
 		w.filters = append(w.filters, f)

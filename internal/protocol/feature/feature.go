@@ -78,6 +78,8 @@ const (
 
 	// FilledSlots places by the default ring the slots that a program's own placement leaves without an owner.
 	FilledSlots Level = 8
+	// UnfetchedCopies adds format 10 of the inventory, by which copies outlive an owner that had not finished fetching them.
+	UnfetchedCopies = FilledSlots
 
 	// Current is the level of this build.
 	Current = FilledSlots

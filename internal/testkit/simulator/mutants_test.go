@@ -518,7 +518,7 @@ var mutants = []mutant{
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
 func TestMutants(t *testing.T) {
-	for _, m := range mutants {
+	for _, m := range append(mutants, moveMutants...) {
 		t.Run(m.name, func(t *testing.T) {
 			overlay := m.plant(t)
 			if m.test != "" {

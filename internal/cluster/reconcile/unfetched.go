@@ -1,0 +1,126 @@
+package reconcile
+
+import (
+	"maps"
+	"slices"
+)
+
+// Copies give way to their original, because that has everything that they have. An owner that drops out while it is
+// still fetching a slot has not: the rest is only in the reserve of its giver, which takes over. So the owner's branch
+// says what its import would have refused, and those copies lose just that.
+
+// MaxUnfetched bounds Branch.Unfetched: a giver and a backup for each of four imports.
+const MaxUnfetched = 8
+
+// Unfetched says that the holder of a branch has not got all entries that another process has kept for it.
+type Unfetched struct {
+	// Owner is the process that imported, with the Ask to which the keeper agreed. Copies from an earlier term are other ones.
+	Owner  Term
+	Keeper uint64 // the process
+	// Since divides the branch's log. The owner has made the changes from then on, and the merge in which
+	// it took the slot has judged the keeper's entries by the earlier ones.
+	Since    int64
+	Rejected []uint32 // the fingerprints of the keys that this merge has found out of date
+	Only     []uint32 // if not nil, it has rejected all other keys too
+}
+
+// NamesKeys tells whether f rejects by fingerprints alone, so that an Unfetched can stand for it.
+func (f Filter) NamesKeys() bool { return f.OnlyIn == nil && f.Purged == nil }
+
+// Behind returns u for entries that were to pass a filter which NamesKeys.
+func (u Unfetched) Behind(f Filter) Unfetched {
+	u.Rejected = slices.Collect(maps.Keys(f.Changed))
+	if f.Only != nil {
+		u.Only = slices.AppendSeq([]uint32{}, maps.Keys(f.Only))
+	}
+
+	return u
+}
+
+// Len says how much room u takes in an inventory, in changed keys.
+func (u *Unfetched) Len() int { return len(u.Rejected) + len(u.Only) }
+
+// unfetchedIn returns what original says of the copies of a gap in b; nil unless that tells which of them are out of date.
+func (b *Branch) unfetchedIn(g Gap, original *Branch) *Unfetched {
+	// The times of a warm file cannot be held against Since.
+	if len(original.Unfetched) == 0 || original.Stored || !g.Copied || g.Mixed || b.blended() {
+		return nil
+	}
+
+	for i := range original.Unfetched {
+		u := &original.Unfetched[i]
+		sameTerm := g.Holder.Process == u.Owner.Process && g.Holder.Ask >= u.Owner.Ask && original.Covers(g.Holder)
+		if sameTerm && g.Successor == u.Keeper && original.listsSince(u.Since) {
+			return u
+		}
+	}
+
+	return nil
+}
+
+// listsSince tells whether the log of b names every key that was changed from the Since of an import on.
+func (b *Branch) listsSince(since int64) bool {
+	log := &b.Changes
+	voided := slices.ContainsFunc(b.Voided, func(v Voided) bool { return v.At >= since })
+
+	// An import dates the keys of its first millisecond as Since, but no flush or purge.
+	return log.Unlisted < since && max(log.LastFlush(), log.LastPurge()) < since-1 && !voided
+}
+
+// takenAt returns the Since of the import by which original was fetching the copies in b; never if it was not.
+func (b *Branch) takenAt(original *Branch) int64 {
+	for _, g := range b.Gaps {
+		if u := b.unfetchedIn(g, original); u != nil {
+			return u.Since
+		}
+	}
+
+	return never
+}
+
+// unfinishedOriginal returns the branch that had yet to fetch some copies of a gap, and what it says of them; else nil.
+func (b *Branch) unfinishedOriginal(g Gap, branches []Branch) (original *Branch, u *Unfetched) {
+	for i := range branches {
+		other := &branches[i]
+		if other == b {
+			continue
+		}
+
+		switch found := b.unfetchedIn(g, other); {
+		case found != nil && u == nil:
+			original = other
+			u = found
+		case other.hasChanges(): // those from before the takeover do not count against copies, which are older than they seem
+			return nil, nil
+		}
+	}
+
+	return original, u
+}
+
+// keepUnfetched lets the copies stay that the import would have taken, and those of spared in any case.
+func (f *Result) keepUnfetched(original *Branch, u *Unfetched, spared map[uint32]bool) {
+	outdated := setOf(u.Rejected)
+	for _, c := range original.Changes.Keys {
+		if c.At >= u.Since {
+			outdated[c.Fingerprint] = true
+		}
+	}
+
+	f.Rules.add(RuleUnfetched)
+	if u.Only == nil {
+		for fingerprint := range outdated {
+			if !spared[fingerprint] {
+				f.remove(fingerprint)
+			}
+		}
+		return
+	}
+
+	for _, fingerprint := range u.Only {
+		if !outdated[fingerprint] && (f.Only == nil || f.Only[fingerprint]) {
+			spared[fingerprint] = true
+		}
+	}
+	f.Only = spared
+}

@@ -1,0 +1,73 @@
+package transfer
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+)
+
+// A node that drops out during an import loses its window before it learns that it was replaced: it takes the
+// source for dead, or the source refuses it. The merge at its return must still know that entries were missing, and
+// which of them were not wanted (reconcile.Unfetched). So that is kept apart from the window.
+
+// unfinishedImports has the imports of each slot that are under way or were broken off. One is forgotten when it has
+// brought all entries, or when its slot is merged or leaves. It is not safe for concurrent use.
+type unfinishedImports struct {
+	bySlot map[uint16][]unfinishedImport
+}
+
+type unfinishedImport struct {
+	id      *sieve // which the window of a backup shares with that of its giver
+	keepers [2]handoff.Export
+	filter  reconcile.Filter
+	since   int64 // Window.listsFrom
+}
+
+// begin notes an import, unless fingerprints cannot say what it refuses.
+func (u *unfinishedImports) begin(slot uint16, id *sieve, in *handoff.Import, since int64) {
+	next := unfinishedImport{id: id, filter: in.Filter, since: since}
+	next.keepers = [...]handoff.Export{in.From, {Peer: in.Backup.Peer, Ask: in.BackupAsk}}
+	if !in.Filter.NamesKeys() || len(u.bySlot[slot]) == reconcile.MaxUnfetched/len(next.keepers) {
+		return
+	}
+
+	if u.bySlot == nil {
+		u.bySlot = map[uint16][]unfinishedImport{}
+	}
+	u.bySlot[slot] = append(u.bySlot[slot], next)
+}
+
+// finish forgets one import.
+func (u *unfinishedImports) finish(slot uint16, id *sieve) {
+	rest := slices.DeleteFunc(u.bySlot[slot], func(i unfinishedImport) bool { return i.id == id })
+	if len(rest) == 0 {
+		u.forget(slot)
+	} else {
+		u.bySlot[slot] = rest
+	}
+}
+
+// forget forgets all imports of a slot.
+func (u *unfinishedImports) forget(slot uint16) {
+	delete(u.bySlot, slot)
+	if len(u.bySlot) == 0 {
+		u.bySlot = nil // a map never shrinks
+	}
+}
+
+// describe returns what the branch of a slot says of them; self is this process.
+func (u *unfinishedImports) describe(slot uint16, self uint64) (all []reconcile.Unfetched) {
+	for _, i := range u.bySlot[slot] {
+		for _, keeper := range i.keepers {
+			if keeper.Peer == (handoff.Peer{}) {
+				continue
+			}
+
+			owner := reconcile.Term{Process: self, Ask: keeper.Ask}
+			all = append(all, reconcile.Unfetched{Owner: owner, Keeper: keeper.Peer.Process(), Since: i.since}.Behind(i.filter))
+		}
+	}
+
+	return all
+}
