@@ -50,6 +50,7 @@ type Server struct {
 	Uptime             time.Duration
 	UserCPU, SystemCPU time.Duration // of the whole process
 	Single             bool          // it stands in for a Redis without cluster support
+	Unsharded          bool          // its cluster has placement unsharded: one node has all keys
 
 	Release string // the version of ring-cache that the node runs, such as "v1.2.3"
 

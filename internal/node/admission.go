@@ -144,6 +144,9 @@ func (a *admission) twinCommand(s Session, cmd *command.Command, args [][]byte, 
 		return
 	}
 	auth, err := a.n.twins.Auth(s.RemoteAddr())
+	if a.n.o.Unsharded() {
+		err = crossdc.ErrUnsharded
+	}
 	switch {
 	case err != nil:
 		w.Error(replycode.Auth + " at the twin, " + err.Error())

@@ -49,6 +49,8 @@ func (n *Node) AddGroup(name string, g Group) error {
 	switch {
 	case n.groups.closed:
 		return errs.ErrClosed
+	case n.o.Unsharded():
+		return errUnshardedGroup
 	case n.groups.byName[name] != nil:
 		return fmt.Errorf("%w: this node already has a group %q", errs.ErrConfig, name)
 	case n.groups.byName == nil:

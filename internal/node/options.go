@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -158,6 +159,7 @@ func (o *Options) complete() {
 	listens := o.Port != 0 || o.Addr != "" // a Unix socket has no port
 	e.MaxBytes, e.MaxValue, e.Departures = o.MaxMemory, o.MaxValue, listens
 	e.Curve = listens
+	e.Sharding = o.params().Sharding()
 	e.MaxCollection = o.MaxCollection
 	e.LastingShare = o.SparedCollections
 	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
@@ -176,5 +178,9 @@ func (o *Options) sought() []string {
 }
 
 func (o *Options) params() topology.Params {
+	if o.Unsharded() {
+		return topology.Params{Placement: ring.NameOneOwner}.WithDefaults()
+	}
+
 	return topology.Params{Placement: o.Placement, Tokens: o.Tokens, Bound: o.Bound}
 }

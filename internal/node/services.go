@@ -29,6 +29,7 @@ func (n *Node) openServices() {
 	add(&n.refusedValues)
 	add(&sparedCost{n: n})
 	add(faults)
+	add(w.openPrimacy())
 	add(&n.groups)
 	add(&n.inPlace)
 	add(&n.former)

@@ -14,13 +14,21 @@ import (
 func (r *Runner) KeepFile() { r.With(func(b *Barrier) { b.returning = true }) }
 
 // keepsFile tells whether the branches of the warm file wait here for their slots.
-func (b *Barrier) keepsFile() bool { return !b.owning || (b.returning && b.cur.joins(b.self.ID)) }
+func (b *Barrier) keepsFile() bool {
+	if b.o.Unsharded && (b.cur != nil) && b.cur.isIn(b.self.ID, topology.Active) { // no slot will come, and the file would keep replicas out
+		return false
+	}
+
+	return !b.owning || (b.returning && b.cur.joins(b.self.ID))
+}
 
 // joins tells whether a member is taking its share in steps.
-func (t *Targets) joins(id topology.NodeID) bool {
+func (t *Targets) joins(id topology.NodeID) bool { return t.isIn(id, topology.Warming) }
+
+func (t *Targets) isIn(id topology.NodeID, state topology.State) bool {
 	i := t.index(id)
 
-	return t.View != nil && i >= 0 && t.View.Member(i).State == topology.Warming
+	return t.View != nil && i >= 0 && t.View.Member(i).State == state
 }
 
 // awaitsMoves tells whether slots have yet to come or go, now or in a later step of a join.

@@ -38,6 +38,8 @@ type RunnerOptions struct {
 	ServeUnverified bool
 	// Linked tells whether the cluster may take values from another; nil: never. It must not block.
 	Linked func() bool
+	// Unsharded says that all keys are in one slot, and that one member owns all slots.
+	Unsharded bool
 	// KeepCopies lets copies that have taken over stay, where they would fade.
 	KeepCopies bool
 	// HasClasses tells whether any keys are declared, whose copies must not wait; nil: never. It must not block.

@@ -117,7 +117,7 @@ func (b *Barrier) shrinkStep() []Ask {
 func (b *Barrier) limitToStep(owned *Set) {
 	b.later = Set{}
 	b.confirming = false
-	if b.step == 0 {
+	if (b.step == 0) || b.o.Unsharded { // one step would have all keys, and clients take the other slots for theirs
 		return
 	}
 

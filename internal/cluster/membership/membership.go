@@ -110,7 +110,7 @@ const (
 	MaxPeers = topology.MaxMembers
 	// MaxSeeds bounds the seeds used of one Discovery answer.
 	MaxSeeds = 256
-	// MaxMeta bounds the gossiped metadata of a node without its level, in bytes.
+	// MaxMeta bounds the gossiped metadata of a node without its level and term, in bytes.
 	MaxMeta = 64
 	// DeadListed is how long a dead peer stays in snapshots.
 	DeadListed = 60 * time.Second

@@ -22,7 +22,7 @@ import (
 //	name = 40 hex digits "-" 16 hex digits of Boot
 //	meta = version<<4|state(1) flags(1) [weight(8)] [progress(8)]
 //	       sequence(varint) port(2) [hostLen(1) host] zoneLen(1) zone
-//	       [oldWeight(4)] level(2)
+//	       [oldWeight(4)] level(2) [term(4)]
 //
 // Numbers are big-endian, floats exact (IEEE 754), so that every node computes
 // the same View. The most common values are flags. The gossip address comes
@@ -106,6 +106,15 @@ func appendMeta(dst []byte, m *topology.Member, gossipIP string) []byte {
 		dst = binary.BigEndian.AppendUint32(dst, uint32(math.Round(m.OldWeight*weightParts)))
 	}
 	return dst
+}
+
+// appendTerm follows the level. A later field needs the term before it, even if that is 0.
+func appendTerm(meta []byte, m *topology.Member) []byte {
+	if m.Term == 0 {
+		return meta
+	}
+
+	return binary.BigEndian.AppendUint32(meta, m.Term)
 }
 
 // metaDegraded reports whether a node says in its metadata that it is degraded.
@@ -216,6 +225,9 @@ func decodeMeta(name, gossip string, b []byte) (entry, error) {
 		b = b[4:]
 	}
 	m.level = feature.OfGossip(b, flags&flagExtended != 0)
+	if len(b) >= 6 {
+		m.Term = binary.BigEndian.Uint32(b[2:])
+	}
 	m.empty = flags&flagEmpty != 0
 	m.Member = m.Canonical()
 	return m, checkMember(&m.Member)

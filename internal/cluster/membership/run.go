@@ -146,7 +146,7 @@ func (m *Membership) setSelf(self topology.Member) error {
 		return err
 	}
 	meta := appendMeta(make([]byte, 0, MaxMeta), &self, ip)
-	meta = feature.Current.AppendGossip(meta)
+	meta = appendTerm(feature.Current.AppendGossip(meta), &self)
 	meta[1] |= flagExtended
 	if m.o.Empty {
 		meta[1] |= flagEmpty

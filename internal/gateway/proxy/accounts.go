@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -92,7 +93,7 @@ func (a *account) pipeline(l *loopState, u *upstream, sh *shape, proto int) *res
 			r.pipe.Close()
 		}
 		*r = route{sh, l.NewPipeline(respclient.PipelineOptions{Conn: u.connOptions(&a.credentials, proto),
-			Router: u.table(sh), Addr: sh.addr, Ordered: sh.native && sh.cluster, Capability: u.p.capability(sh), Breaker: &u.breakers,
+			Router: u.table(sh), Addr: sh.addr, Ordered: sh.native && sh.cluster, Unsharded: sh.sharding == ring.Unsharded, Capability: u.p.capability(sh), Breaker: &u.breakers,
 			Replicas: u.replicas(sh)})}
 		if a.closed.Load() {
 			r.pipe.Close()

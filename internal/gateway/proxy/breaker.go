@@ -127,11 +127,11 @@ func (b *breakers) openAfter(wait time.Duration, addr string, s *suspect) {
 	}
 }
 
-// oneOfSeveral reports whether a node has slots, and others have some too. Failing early for the only
-// server would help nobody.
+// oneOfSeveral reports whether a node has slots, and others have some too or can take them over. Failing early
+// for the only server would help nobody.
 func (b *breakers) oneOfSeveral(addr string) bool {
 	nodes := b.u.nodes()
-	return len(nodes) > 1 && slices.Contains(nodes, addr)
+	return len(b.u.members()) > 1 && slices.Contains(nodes, addr)
 }
 
 // change replaces the suspects with an edited copy. The caller holds mu.

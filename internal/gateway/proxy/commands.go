@@ -61,7 +61,7 @@ var common = []command.ID{command.Get, command.Set, command.Del, command.MGet, c
 	command.PExpire, command.SetEx, command.PSetEx, command.SetNX, command.Incr, command.IncrBy, command.Decr, command.DecrBy, command.Type, command.Persist, command.Exists}
 
 func (p *Proxy) kindOf(cmd *command.Command, args [][]byte) kind {
-	if sh := p.sides[New].shape.Load(); namesNoKeys(cmd, args) && (sh == nil || sh.native && sh.cluster) {
+	if sh := p.sides[New].shape.Load(); namesNoKeys(cmd, args) && (sh == nil || sh.native && sh.sharded()) {
 		return roaming
 	}
 	if cmd.ID != command.None {

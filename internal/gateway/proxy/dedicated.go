@@ -152,7 +152,7 @@ func (w *watch) check(ctx context.Context) {
 func (c *client) runDedicated(ctx context.Context, u *upstream, j *job) {
 	sh, id, slot := u.shape.Load(), j.Spec.ID, noKeys
 	watched := c.watch != nil && (id == command.Watch || id == command.Exec)
-	if sh.cluster {
+	if sh.sharded() {
 		if watched {
 			slot = c.watch.slot
 		}

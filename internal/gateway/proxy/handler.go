@@ -53,7 +53,7 @@ func (h handler) Admit(s server.Client, cmd *command.Command, args [][]byte, w *
 		k == roaming && !h.clientOf(s).sentWatch, // a watching connection would let it list the keys of one node
 		(id == command.ScriptLoad || id == command.ScriptExists) && direct && first.sharesScripts.Load(),
 		id == command.Select && string(args[1]) == s.DB().String(),
-		(k == everywhere || k == scanning) && direct && sh != nil && !sh.cluster:
+		(k == everywhere || k == scanning) && direct && sh != nil && !sh.sharded():
 		return !h.escapesRules(s, cmd, w) && !h.missesDatabase(s, cmd, k, w)
 	case k == refused && !cmd.Conn:
 		w.Error(refusal(cmd))

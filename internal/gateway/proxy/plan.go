@@ -85,7 +85,7 @@ func (p *Proxy) route() (first *upstream, direct bool) {
 // observe shows a command to the Plan. The loop is locked.
 func (c *client) observe(cmd *Command, k kind) {
 	ours, old := c.p.sides[New].shape.Load(), c.p.sides[Old].shape.Load()
-	differ := ours != nil && ours.cluster && old != nil && !old.cluster
+	differ := ours != nil && ours.sharded() && old != nil && !old.cluster
 	c.p.o.Plan.Observe(*cmd, differ && k != splittable && !cmd.isBatch && cmd.slot(&c.loop.keys, noKeys) == crossSlot)
 }
 

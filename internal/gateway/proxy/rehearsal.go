@@ -30,7 +30,7 @@ func (c *client) needsRehearsal(sh *shape, cmd *Command) bool {
 		return slices.ContainsFunc(queued.Args, func(arg []byte) bool { return len(arg) > alwaysFits })
 	}
 	doubtful := !sh.allowsAll || c.p.o.ClientAuth || slices.ContainsFunc(cmd.Queued, hasLongArgument)
-	return doubtful && sh.cluster && cmd.crossesSlots()
+	return doubtful && sh.sharded() && cmd.crossesSlots()
 }
 
 // rehearse returns the error for a transaction that must not run, or "".

@@ -24,7 +24,7 @@ const (
 // renamesAcrossSlots reports whether a command is such a RENAME. A step of a Plan never is, because
 // the Plan counts on a write being executed wholly or not at all.
 func (r *request) renamesAcrossSlots(sh *shape, cmd *Command) bool {
-	return cmd.Spec.ID == command.Rename && sh.cluster && !r.inner && r.c.p.splitting() != SplitNothing &&
+	return cmd.Spec.ID == command.Rename && sh.sharded() && !r.inner && r.c.p.splitting() != SplitNothing &&
 		ring.Slot(cmd.Args[1]) != ring.Slot(cmd.Args[2])
 }
 

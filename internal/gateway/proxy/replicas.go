@@ -41,9 +41,9 @@ func keyCell(key []byte) int   { return int(crc32.ChecksumIEEE(key) % keyCells) 
 func slotCell(slot uint16) int { return keyCells + int(slot) }
 
 // appendCells appends the cells of all that a command may change.
-func (c *Command) appendCells(cells []int) []int {
+func (c *Command) appendCells(sharding ring.Sharding, cells []int) []int {
 	for i := range c.Queued {
-		cells = c.Queued[i].appendCells(cells)
+		cells = c.Queued[i].appendCells(sharding, cells)
 	}
 	if !c.Spec.MayWrite() {
 		return cells
@@ -58,7 +58,7 @@ func (c *Command) appendCells(cells []int) []int {
 	for i := first; i < len(cells); i++ {
 		key := c.Args[cells[i]]
 		if isScript(c.Spec) { // scripts often derive further keys with the same tag
-			cells[i] = slotCell(ring.Slot(key))
+			cells[i] = slotCell(sharding.Slot(key))
 		} else {
 			cells[i] = keyCell(key)
 		}
@@ -74,7 +74,7 @@ func (r *request) beginWrite(cmd *Command) {
 		return
 	}
 
-	r.cells = cmd.appendCells(r.cells[:0])
+	r.cells = cmd.appendCells(r.c.p.sides[New].sharding(), r.cells[:0])
 	for _, i := range r.cells {
 		s.written[i].running.Add(1)
 	}

@@ -165,9 +165,9 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	r.call.MayLag = c.p.replicas != nil && r.takesReplica(cmd)
 	r.convert = r.proto == 3 && !sh.resp3
 	slot := noKeys
-	if sh.cluster && cmd.Spec.OneKey() && len(cmd.Args) > 1 {
+	if sh.sharded() && cmd.Spec.OneKey() && len(cmd.Args) > 1 {
 		slot = int(ring.Slot(cmd.Args[1]))
-	} else if sh.cluster {
+	} else if sh.sharded() {
 		slot = cmd.slot(&c.loop.keys, noKeys)
 	}
 	switch {

@@ -45,7 +45,7 @@ func (u *upstream) runOnEach(j *job) resp.Value {
 func (c *client) mayRoam(r *request, sh *shape, cmd *Command) bool {
 	keyless := func(queued Command) bool { return namesNoKeys(queued.Spec, queued.Args) }
 
-	return !r.inner && sh.native && sh.cluster && slices.ContainsFunc(cmd.Queued, keyless)
+	return !r.inner && sh.native && sh.sharded() && slices.ContainsFunc(cmd.Queued, keyless)
 }
 
 // errListsTooEarly begins as the error of a node, which lets no script list keys in a transaction that holds one slot.

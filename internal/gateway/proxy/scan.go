@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -61,7 +62,12 @@ func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) resp.Val
 	if tag > tags {
 		return page(0, nil)
 	}
-	j.Args = slices.Concat(j.Args, [][]byte{[]byte("WITHSLOTS")})
+	sharding := u.sharding()
+	withSlots := "WITHSLOTS"
+	if sharding == ring.Unsharded {
+		withSlots = replycode.ScanUnsharded
+	}
+	j.Args = slices.Concat(j.Args, [][]byte{[]byte(withSlots)})
 	j.Args[1] = strconv.AppendUint(nil, cursor, 10)
 	nodes, replies := u.askAll(ctx, &j)
 	if slices.ContainsFunc(replies, isError) { // an earlier release, or a wrong command
@@ -70,7 +76,7 @@ func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) resp.Val
 			return replies[i]
 		}
 		_, replies = u.askAll(ctx, &j)
-		return mergePages(replies, maxCursor)
+		return mergePages(sharding, replies, maxCursor)
 	}
 	first, pages := cursor>>positionBits, make([]resp.Value, len(replies))
 	var coveredBy []uint8 // tags, from slot first on
@@ -84,7 +90,7 @@ func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) resp.Val
 		}
 	}
 	gap := first + uint64(slices.Index(coveredBy, 0))
-	merged := mergePages(pages, gap<<positionBits)
+	merged := mergePages(sharding, pages, gap<<positionBits)
 	switch next := cursorOf(merged) % (1 << tagShift); {
 	case isError(merged):
 		return merged
@@ -107,7 +113,7 @@ func tagOf(addr string) uint8 { return uint8(1 + ring.SlotString(addr)%tags) }
 
 // mergePages merges the replies of all nodes to one cursor, up to a limit. Each has walked its slots in ascending
 // order, so everything before the smallest new cursor has been seen, whoever owns it.
-func mergePages(replies []resp.Value, next uint64) resp.Value {
+func mergePages(sharding ring.Sharding, replies []resp.Value, next uint64) resp.Value {
 	for _, v := range replies {
 		if isError(v) {
 			return v
@@ -119,7 +125,7 @@ func mergePages(replies []resp.Value, next uint64) resp.Value {
 	var keys []resp.Value
 	for _, v := range replies {
 		for _, key := range elem(v, 1).Elems {
-			if uint64(ring.Slot(key.Str))<<positionBits < next {
+			if uint64(sharding.Slot(key.Str))<<positionBits < next {
 				keys = append(keys, key)
 			}
 		}

@@ -82,7 +82,7 @@ func countsKeys(id command.ID) bool {
 
 // sweeps reports whether such a command runs in batches. The keys of one slot stay one command, which is atomic.
 func (c *Command) sweeps(sh *shape) bool {
-	return len(c.Args) > 1+sweepKeys && countsKeys(c.Spec.ID) && sh.cluster && c.crossesSlots()
+	return len(c.Args) > 1+sweepKeys && countsKeys(c.Spec.ID) && sh.sharded() && c.crossesSlots()
 }
 
 // sweep runs the batches in turn, each with a timeout of its own. It goes on after a failure, lest the

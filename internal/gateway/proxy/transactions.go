@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // Cache frameworks wrap a batch of reads or writes in MULTI to save round trips, not for atomicity, and some
@@ -43,7 +44,7 @@ func (p *Proxy) setSplitting(value string) error {
 // allowSplit marks a transaction that may be split if its keys are in several slots.
 func (c *client) allowSplit(exec *Command) {
 	mode := c.p.splitting()
-	if c.sentWatch || mode == SplitNothing {
+	if c.sentWatch || mode == SplitNothing || (c.p.sides[New].sharding() == ring.Unsharded && c.p.o.Plan == nil) {
 		return
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -48,7 +49,12 @@ type shape struct {
 	// fragile is set for proxies such as Twemproxy, which close the connection on a command that
 	// they do not know.
 	fragile bool
+	// sharding says in which slots a cluster of ring-cache stores its keys.
+	sharding ring.Sharding
 }
+
+// sharded tells whether the keys of a command may belong to several servers.
+func (sh *shape) sharded() bool { return sh.cluster && (sh.sharding == ring.Sharded) }
 
 // upstream is one side of the proxy.
 type upstream struct {
@@ -110,6 +116,15 @@ func (u *upstream) connOptions(as *credentials, proto int) respclient.Options {
 	return o
 }
 
+// sharding is that of the shape; Sharded while there is none.
+func (u *upstream) sharding() ring.Sharding {
+	if sh := u.shape.Load(); sh != nil {
+		return sh.sharding
+	}
+
+	return ring.Sharded
+}
+
 // table returns the Router, or nil if there are no slots.
 func (u *upstream) table(sh *shape) *respclient.Router {
 	if sh.cluster {
@@ -133,6 +148,15 @@ func (u *upstream) nodes() []string {
 		return []string{sh.addr}
 	}
 	return u.router.Table().Owners()
+}
+
+// members is nodes with those that only hold replicas.
+func (u *upstream) members() []string {
+	if sh := u.shape.Load(); sh != nil && !sh.cluster {
+		return []string{sh.addr}
+	}
+
+	return u.router.Table().Members()
 }
 
 // refresh makes sure that the table is no older than age.
@@ -213,7 +237,7 @@ func (u *upstream) followMaxValue() {
 
 // candidates lists every known address once.
 func (u *upstream) candidates() []string {
-	addrs := u.nodes()
+	addrs := u.members()
 	for _, addr := range u.o.Addrs {
 		if !slices.Contains(addrs, addr) {
 			addrs = append(addrs, addr)
@@ -303,8 +327,11 @@ func (u *upstream) interview(x *respclient.Exclusive, sh *shape) (err error) {
 	case fields["cluster_enabled"] == "1" && !sh.cluster:
 		return fmt.Errorf("%s is part of a cluster but refuses CLUSTER SLOTS; allow it for the proxy's user", x.Addr)
 	}
-	ring := ask("RING", "HELP")
-	sh.native = ring.Kind == resp.Array || bytes.HasPrefix(ring.Str, []byte("NOPERM"))
+	if fields["ringcache_unsharded"] == "1" && sh.cluster {
+		sh.sharding = ring.Unsharded
+	}
+	help := ask("RING", "HELP")
+	sh.native = help.Kind == resp.Array || bytes.HasPrefix(help.Str, []byte("NOPERM"))
 	if !sh.native {
 		u.version.Store(fields["redis_version"])
 		u.p.learn(ask("COMMAND"))

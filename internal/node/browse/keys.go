@@ -73,7 +73,7 @@ func (s *Service) ownKeys(q query) controlapi.KeyPage {
 }
 
 func (s *Service) countElements(db dbkey.DB, key []byte) int {
-	tx, err := s.o.Engine.Lock(ring.Slot(key))
+	tx, err := s.o.Engine.Lock(s.o.Engine.Sharding.Slot(key))
 	if err != nil {
 		return 0 // the slot has just gone
 	}
@@ -84,7 +84,7 @@ func (s *Service) countElements(db dbkey.DB, key []byte) int {
 
 func (s *Service) describe(db dbkey.DB, key []byte, it engine.Item) controlapi.KeyInfo {
 	return controlapi.KeyInfo{Key: beginning(key, maxShownKey), Cut: len(key) > maxShownKey, DB: int(db), Type: kinds[it.Type].name,
-		Length: it.Size, Bytes: it.Bytes, Deadline: it.Deadline, Slot: int(ring.Slot(key)), Owner: s.o.Addr}
+		Length: it.Size, Bytes: it.Bytes, Deadline: it.Deadline, Slot: int(s.o.Engine.Sharding.Slot(key)), Owner: s.o.Addr}
 }
 
 // beginning cuts bytes after at most so many. It does not split a character, or a text would be shown as binary.

@@ -11,7 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -42,7 +41,7 @@ func (s *Service) peek(q query) (any, error) {
 	if !q.rules.Reads(name) {
 		return nil, errHidden
 	}
-	owner := s.o.View().OwnerMember(ring.Slot(key))
+	owner := s.o.View().OwnerMember(s.o.Engine.Sharding.Slot(key))
 	if owner == nil {
 		return nil, errors.New("the key's slot has no owner; see `ringcache cluster status`")
 	}
@@ -69,7 +68,7 @@ func readableTypes(rules *acl.Rules, db dbkey.DB, key []byte) (names []string) {
 // ownKey is the owner's part of PEEK.
 func (s *Service) ownKey(q peekQuestion) (controlapi.Peek, error) {
 	db, key := dbkey.Split([]byte(q.Name))
-	tx, err := s.o.Engine.Lock(ring.Slot(key))
+	tx, err := s.o.Engine.Lock(s.o.Engine.Sharding.Slot(key))
 	if err != nil {
 		return controlapi.Peek{}, errors.New("it does not serve the slot yet; try again")
 	}

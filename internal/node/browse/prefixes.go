@@ -73,7 +73,7 @@ func (s *Service) sample(t *tally, q *query, slot int, keys, count int64) {
 	var seen int64
 	next := s.o.Engine.Scan(startOf(slot), int(count), func(name []byte, it engine.Item) {
 		db, key := dbkey.Split(name)
-		if int(ring.Slot(key)) != slot { // keys have gone since they were counted
+		if int(s.o.Engine.Sharding.Slot(key)) != slot { // keys have gone since they were counted
 			return
 		}
 		seen++

@@ -18,6 +18,9 @@ func (s *Service) Pins(members []topology.Member) []ring.Pin {
 	return topology.ResolvePins(records, members)
 }
 
+var errUnshardedPin = errors.New("this cluster has placement unsharded, so all keys have one owner and none can be pinned; " +
+	"to keep a node from owning them, give it weight 0")
+
 // PinnedHere tells whether a slot is pinned to this node.
 func (s *Service) PinnedHere() bool {
 	records := s.pins.Records()
@@ -63,6 +66,10 @@ func slotList(text string) (first, last uint16, ok bool) {
 
 // pinRange answers PIN <slots> <node>.
 func (s *Service) pinRange(user, list, name string) error {
+	if s.node.View().Unsharded() {
+		return errUnshardedPin
+	}
+
 	first, last, ok := slotList(list)
 	if !ok {
 		return errSlotList
@@ -102,6 +109,10 @@ func (s *Service) unpin(user string, slots []uint16) int {
 // group answers GROUP <name> <node>[,<node>...] <tag> [<tag> ...] with the number
 // of slots that the tags lie in. It replaces a group of the same name.
 func (s *Service) group(user, name, members string, tags []string) (int, error) {
+	if s.node.View().Unsharded() {
+		return 0, errUnshardedPin
+	}
+
 	var nodes []topology.NodeID
 	var faults []string
 	for text := range strings.SplitSeq(members, ",") {

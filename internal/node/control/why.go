@@ -11,7 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // maxElsewhere bounds the other databases in a reply, since each takes a question to all members.
@@ -52,7 +51,7 @@ func (s *Service) Why(c service.Caller, _ *command.Command, args [][]byte, w *re
 
 // why asks all members, because records stay behind when a slot moves.
 func (s *Service) why(name string) (why controlapi.Why, otherDBs []int) {
-	v, slot, owner := s.node.View(), ring.SlotString(dbkey.Key(name)), ""
+	v, slot, owner := s.node.View(), s.o.Engine.Sharding.SlotString(dbkey.Key(name)), ""
 	members := make([]missreason.Member, v.Len())
 	for i, reply := range whyTopic.AskAll(s.o.Members, v, name) {
 		members[i] = missreason.Member{Addr: v.Member(i).Addr(), Process: missreason.ProcessOf(v.Member(i))}

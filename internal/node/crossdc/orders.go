@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 const (
@@ -26,11 +27,16 @@ const (
 	maxWord     = 260 // bytes of an address or a prefix
 )
 
+// ErrUnsharded refuses a link at either end. Twins tell each other of changes by slots, which they would not agree on.
+var ErrUnsharded = errors.New("a cluster with placement unsharded cannot be linked to another; use two sharded clusters")
+
 var errUsage = errors.New("syntax error: LINK ADD name prefixes|none host:port... | STATUS [name] | PAUSE name | RESUME name | REMOVE name")
 
 func (s *Service) order(user, verb string, args []string) (any, error) {
 	code, changes := map[string]event.Code{"PAUSE": event.LinkPaused, "RESUME": event.LinkResumed, "REMOVE": event.LinkRemoved}[verb]
 	switch {
+	case verb == "ADD" && s.eng.Sharding == ring.Unsharded:
+		return nil, ErrUnsharded
 	case verb == "ADD" && len(args) >= 3:
 		return nil, s.add(user, args[0], args[1], args[2:])
 	case verb == "STATUS" && len(args) == 0:

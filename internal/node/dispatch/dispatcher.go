@@ -11,7 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/stats"
@@ -46,7 +45,7 @@ type Dispatcher struct {
 func New(ctx context.Context, p Parts) *Dispatcher {
 	d := &Dispatcher{ctx: ctx, eng: p.Engine, clock: p.Clock, settings: p.Settings, env: p.Env,
 		guards: p.Guards, cluster: p.Cluster, observers: p.Observers, services: p.Services}
-	d.spans.New = func() any { return d.eng.NewSpan(ring.Slot) }
+	d.spans.New = func() any { return d.eng.NewSpan(d.eng.Sharding.Slot) }
 	d.calls.New = func() any { return &exec.Call{Space: new(exec.Space)} }
 
 	return d

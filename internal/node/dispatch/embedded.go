@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/server"
@@ -64,7 +63,7 @@ func (p Pass) Do(ctx context.Context, c Call, w *resp.Writer) {
 }
 
 func (d *Dispatcher) answerFromOwnCopy(r *request) bool {
-	slot, keys := exec.SlotOf(r.cmd, r.args)
+	slot, keys := d.slotOf(r.cmd, r.args)
 	r.slot = slot
 
 	return keys == exec.OneSlot && d.answerFromCopy(r)
@@ -75,6 +74,10 @@ func (d *Dispatcher) answerFromOwnCopy(r *request) bool {
 
 // Get appends the value of a key to dst.
 func (p Pass) Get(slot uint16, key string, dst []byte) ([]byte, error) {
+	if p.d.unsharded() { // the SDK computes slots as any cluster client does
+		slot = 0
+	}
+
 	value, _, err := p.d.read(0, slot, []byte(key), dst, math.MaxInt)
 
 	return value, err
@@ -83,7 +86,7 @@ func (p Pass) Get(slot uint16, key string, dst []byte) ([]byte, error) {
 // Set stores a value. It overwrites the key, so an import is no objection.
 func (p Pass) Set(key string, value []byte, deadline int64) error {
 	d := p.d
-	slot := ring.SlotString(key)
+	slot := d.eng.Sharding.SlotString(key)
 	s := d.startSample(d.observers.Detector.Pick(slot), slot)
 
 	err := d.eng.SetUnless(slot, []byte(key), value, deadline, func() bool { return p.meetsGuard(key) })
@@ -100,7 +103,7 @@ func (p Pass) Set(key string, value []byte, deadline int64) error {
 // Delete removes a key, and reports whether it was there.
 func (p Pass) Delete(key string) (found bool, err error) {
 	d := p.d
-	slot := ring.SlotString(key)
+	slot := d.eng.Sharding.SlotString(key)
 	s := d.startSample(d.observers.Detector.Pick(slot), slot)
 
 	tx, err := d.eng.Lock(slot)

@@ -64,7 +64,7 @@ func (d *Dispatcher) redirect(r *request) bool {
 		return false
 	}
 	if !d.readCopy(r) {
-		r.w.Error(p.movedError(r.slot))
+		r.w.Error(p.movedError(d.clientSlot(r.session, r.slot, r.cmd, r.args)))
 		if r.resumed == nil { // the session of a parked read has gone on meanwhile
 			d.observers.Redirected(r.session, p.View.Hash())
 		}
@@ -194,7 +194,7 @@ func (d *Dispatcher) forwarded(from topology.NodeID, _ *command.Command, args []
 		w.Error(errCannotForward)
 		return true
 	}
-	switch slot, keys := exec.SlotOf(cmd, args); {
+	switch slot, keys := d.slotOf(cmd, args); {
 	case keys == exec.NoKeys:
 		w.Error("ERR cannot forward a command without keys")
 	case keys == exec.CrossSlot:
@@ -239,12 +239,12 @@ func (d *Dispatcher) runForwarded(r *request) (done bool) {
 
 // KeepsShards returns the error for an SSUBSCRIBE whose channels belong to another node, or "".
 func (d *Dispatcher) KeepsShards(args [][]byte) (refusal string) {
-	slot, keys := exec.SlotOf(command.ByID(command.SSubscribe), args)
+	slot, keys := d.slotOf(command.ByID(command.SSubscribe), args)
 	if keys == exec.CrossSlot && !d.settings.Single {
 		return errCrossSlot
 	}
 	if p := d.cluster.Routes(); p.OwnedElsewhere(slot) && !d.eng.Serving(slot) {
-		return p.movedError(slot)
+		return p.movedError(d.clientSlot(nil, slot, command.ByID(command.SSubscribe), args))
 	}
 	return ""
 }

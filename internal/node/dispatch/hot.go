@@ -13,7 +13,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -67,7 +66,7 @@ func (d *Dispatcher) countCommand(s sample, r *request, tx *engine.Txn, replySiz
 			stored, _ := tx.Size(r.args[k])
 			own = min(size, len(r.args[k])+stored)
 		}
-		d.count(s, r.db, ring.Slot(r.args[k]), borrow(r.args[k]), !r.cmd.Flags.Has(command.ReadOnly), own, len(keys))
+		d.count(s, r.db, d.eng.Sharding.Slot(r.args[k]), borrow(r.args[k]), !r.cmd.Flags.Has(command.ReadOnly), own, len(keys))
 	}
 }
 
@@ -95,7 +94,7 @@ func (d *Dispatcher) hotCopy(from Session, _ *command.Command, args [][]byte, w 
 		name = dbkey.Name(from.DB(), name)
 	}
 	db, key := dbkey.Split(name)
-	slot := ring.Slot(key)
+	slot := d.eng.Sharding.Slot(key)
 	var c hotkey.Copy
 	var ok bool
 	switch {

@@ -35,9 +35,12 @@ const (
 // because EXEC checks them under one lock.
 func (d *Dispatcher) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
 	st := openState(s)
-	slot, keys := exec.SlotOf(cmd, args)
+	slot, keys := d.slotOf(cmd, args)
 	if !d.settings.Single && (keys == exec.CrossSlot || st.watch.Keys() > 0 && st.watch.Slot() != slot) {
 		w.Error(errCrossSlot)
+		return true
+	}
+	if d.unsharded() && d.Moved(s, d.clientSlot(s, slot, cmd, args), w) { // the wait for the lock knows no key
 		return true
 	}
 	bytes := int64(0)
@@ -135,11 +138,13 @@ func (d *Dispatcher) Forget(s Session) {
 
 // Admit tells whether a command may be queued, and answers if not.
 func (d *Dispatcher) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	switch slot, keys := exec.SlotOf(cmd, args); {
+	switch slot, keys := d.slotOf(cmd, args); {
 	case d.Refuses(cmd, w):
 		return false
 	case d.settings.Single:
 		return true
+	case d.unsharded():
+		return d.admitUnsharded(s, cmd, args, w)
 	case keys == exec.CrossSlot:
 		w.Error(errCrossSlot)
 		return false
@@ -196,7 +201,7 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 	slot, hasSlot := st.watch.Slot(), st.watch.Keys() > 0
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
-		switch own, keys := exec.SlotOf(cmd, args); {
+		switch own, keys := d.slotOf(cmd, args); {
 		case !mayWait && aboutScripts(cmd):
 			return false
 		case keys != exec.NoKeys && hasSlot && own != slot:
@@ -212,8 +217,13 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 	}
 	var tx *engine.Txn
 	var script *scriptImport
-	if hasSlot {
-		tx, script = d.lockForExec(s, t, slot, w, mayWait)
+	if hasSlot || st.keyed {
+		var span *engine.Span
+		if d.unsharded() && st.wide && mayWait {
+			span = d.spans.Get().(*engine.Span)
+			defer d.spans.Put(span)
+		}
+		tx, script = d.lockForExec(s, t, slot, span, w, mayWait)
 		if tx == nil {
 			if mayWait {
 				d.Forget(s)
@@ -226,13 +236,20 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 }
 
 // lockForExec is lockWithKeys for a transaction, with the guards of runLocked that may make it wait. The others are in
-// commit. script is nil unless it has scripts and its slot is being imported.
-func (d *Dispatcher) lockForExec(s Session, t Transaction, slot uint16, w *resp.Writer, mayWait bool) (_ *engine.Txn, script *scriptImport) {
+// commit. script is nil unless it has scripts and its slot is being imported. With a span, the lock may be that of all shards.
+func (d *Dispatcher) lockForExec(s Session, t Transaction, slot uint16, span *engine.Span, w *resp.Writer, mayWait bool) (_ *engine.Txn, script *scriptImport) {
 	r := request{session: s, cmd: command.ByID(command.Exec), slot: slot, w: w}
 	mark := len(w.Buf)
 
 	for {
 		tx := d.lockWithKeys(s, slot, w, mayWait, lackingOf(t))
+		if tx != nil && span != nil {
+			whole, refused := d.widen(t, tx, span, w)
+			if whole == nil && !refused {
+				continue
+			}
+			tx = whole
+		}
 		if tx != nil && d.importing(slot) && stateOf(s).keyed && exec.LastScript(t) >= 0 {
 			tx = d.importForScripts(&r, t, tx)
 		}
@@ -314,7 +331,7 @@ func (d *Dispatcher) transact(s Session, t Transaction, slot uint16, tx *engine.
 			d.services.Queued(s, cmd, args, w)
 		case tx == nil:
 			d.Exec(s, cmd, args, w, true)
-		case d.settings.Single && aboutNode(cmd, args):
+		case d.anyKeys() && aboutNode(cmd, args):
 			later = append(later, postponed{i, start})
 			continue
 		default:

@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -28,7 +27,7 @@ func (d *Dispatcher) prefetchKeys(r *request, span *engine.Span) {
 			keys[count] = r.args[at]
 			slots[count] = r.slot
 			if span != nil {
-				slots[count] = ring.Slot(r.args[at])
+				slots[count] = d.eng.Sharding.Slot(r.args[at])
 				span.AddKnown(r.args[at], slots[count])
 			}
 			count++

@@ -190,7 +190,7 @@ func (d *Dispatcher) noteEdits(r *request, c *exec.Call) {
 		if cmd == nil || refusal != "" || tx == nil || !cmd.ArityOK(len(args)) {
 			return refusal
 		}
-		if own, keys := exec.SlotOf(cmd, args); tx.Spans() || keys == exec.OneSlot && own == slot {
+		if own, keys := d.slotOf(cmd, args); tx.Spans() || keys == exec.OneSlot && own == slot {
 			d.guards.Rules.Survey(tx, tx.DB(), cmd, args)
 			edits.Note(tx, tx.DB(), cmd, args)
 		}

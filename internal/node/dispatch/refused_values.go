@@ -3,14 +3,13 @@ package dispatch
 import (
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // ValueRefused notes a value that is too large; see server.Handler. s is nil for embedded calls
 // and forwarded commands.
 func (d *Dispatcher) ValueRefused(s Session, key string, size int64) {
-	slot := ring.SlotString(key)
+	slot := d.eng.Sharding.SlotString(key)
 	tx, why := d.lock(slot, false)
 	if tx == nil && why == notServed && d.ctx.Err() == nil {
 		// The client is not redirected, so only this node can tell RING WHY.

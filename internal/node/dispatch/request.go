@@ -82,9 +82,9 @@ func (d *Dispatcher) execute(r *request) (done bool) {
 
 // route finds the slot of a request, and runs or redirects it.
 func (d *Dispatcher) route(r *request) (done bool) {
-	slot, keys := exec.SlotOf(r.cmd, r.args)
+	slot, keys := d.slotOf(r.cmd, r.args)
 	r.slot = slot
-	if keys == exec.NoKeys && r.cmd.ID.Is(command.Script) {
+	if r.cmd.ID.Is(command.Script) && ((keys == exec.NoKeys) || d.unsharded()) && !r.cmd.HasKeys(r.args) {
 		d.observers.Keyless(r.session)
 	}
 	switch {
@@ -104,7 +104,7 @@ func (d *Dispatcher) route(r *request) (done bool) {
 	case keys == exec.CrossSlot:
 		r.w.Error(errCrossSlot)
 	case keys == exec.NoKeys && r.cmd.ID == command.Scan && wantsSlots(r.args):
-		d.scanWithSlots(r)
+		d.scanForProxy(r)
 	case r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB:
 		d.runFlush(r)
 	case keys == exec.NoKeys:

@@ -9,6 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -26,9 +27,21 @@ const (
 	positionBits = 32
 )
 
-// wantsSlots reports whether a SCAN ends in WITHSLOTS.
+// wantsSlots reports whether a SCAN ends in WITHSLOTS, or in the word that stands for it in an unsharded cluster.
 func wantsSlots(args [][]byte) bool {
-	return len(args)%2 == 1 && bytes.EqualFold(args[len(args)-1], []byte("WITHSLOTS"))
+	last := args[len(args)-1]
+
+	return (len(args)%2 == 1) && (bytes.EqualFold(last, []byte("WITHSLOTS")) || (string(last) == replycode.ScanUnsharded))
+}
+
+// scanForProxy refuses a proxy that would drop most keys of an unsharded page, taking them for those of later slots.
+func (d *Dispatcher) scanForProxy(r *request) {
+	if d.unsharded() && (string(r.args[len(r.args)-1]) != replycode.ScanUnsharded) {
+		r.w.Error(errShardedScan)
+		return
+	}
+
+	d.scanWithSlots(r)
 }
 
 // wantsType reports whether a SCAN has the option TYPE.
@@ -113,7 +126,7 @@ func (d *Dispatcher) scanSlot(ctx context.Context, db dbkey.DB, slot uint16, at 
 
 // typeOf returns the type of a key that is on this node.
 func (d *Dispatcher) typeOf(db dbkey.DB, key []byte) (typ engine.Type, found bool) {
-	tx := d.eng.LockAny(ring.Slot(key))
+	tx := d.eng.LockAny(d.eng.Sharding.Slot(key))
 	defer tx.Unlock()
 	tx.Select(db)
 	stat, found := tx.Stat(key)

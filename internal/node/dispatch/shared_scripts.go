@@ -32,7 +32,7 @@ func (d *Dispatcher) fetchScriptsOf(s Session, t Transaction, w *resp.Writer) bo
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
 		lacking = d.cluster.Scripts.Lacking(lacking, cmd, args)
-		if own, keys := exec.SlotOf(cmd, args); keys == exec.OneSlot {
+		if own, keys := d.slotOf(cmd, args); keys == exec.OneSlot {
 			slot = own
 		}
 	}

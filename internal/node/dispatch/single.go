@@ -101,7 +101,7 @@ func (d *Dispatcher) transactSingle(s Session, t Transaction, w *resp.Writer, ma
 		if !mayWait && (all || aboutScripts(cmd) || aboutNode(cmd, args)) {
 			return false
 		}
-		_, keys := exec.SlotOf(cmd, args)
+		_, keys := d.slotOf(cmd, args)
 		st.keyed = st.keyed || all || keys != exec.NoKeys
 	}
 	if !st.keyed && st.watch.Keys() == 0 {

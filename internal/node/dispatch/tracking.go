@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
@@ -21,7 +20,7 @@ func (d *Dispatcher) trackReads(s Session, c *exec.Call) {
 	switch {
 	case !s.Tracks():
 	case c.Cmd.ID.Is(command.Script):
-		c.Read = func(key []byte) { d.observers.Tracking.Read(s.ID(), ring.Slot(key), key) }
+		c.Read = func(key []byte) { d.observers.Tracking.Read(s.ID(), d.eng.Sharding.Slot(key), key) }
 	case c.Cmd.Flags.Has(command.ReadOnly):
 		d.noteRead(s, c.Cmd, c.Args)
 	}
@@ -31,7 +30,7 @@ func (d *Dispatcher) trackReads(s Session, c *exec.Call) {
 func (d *Dispatcher) noteRead(s Session, cmd *command.Command, args [][]byte) {
 	var room [32]int
 	for _, k := range cmd.AppendKeys(room[:0], args) {
-		d.observers.Tracking.Read(s.ID(), ring.Slot(args[k]), args[k])
+		d.observers.Tracking.Read(s.ID(), d.eng.Sharding.Slot(args[k]), args[k])
 	}
 }
 

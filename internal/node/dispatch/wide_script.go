@@ -20,7 +20,7 @@ const (
 func (d *Dispatcher) runWide(r *request, hasKeys bool) outcome {
 	r.wantsAll = false
 	// The SDK and the proxy hide the nodes from their callers, who would take a part for the whole.
-	if r.session == nil || r.session.TriesAgain() {
+	if !d.unsharded() && (r.session == nil || r.session.TriesAgain()) {
 		r.w.Error(errWideRouted)
 		return answered
 	}
@@ -38,13 +38,18 @@ func (d *Dispatcher) runWide(r *request, hasKeys bool) outcome {
 		return notServed
 	}
 
-	return d.runLocked(r, tx)
+	result := d.runLocked(r, tx)
+	if r.flushed {
+		d.recordFlushWithin(r.session)
+	}
+
+	return result
 }
 
 // runQueued runs a command of a transaction that holds a slot. A proxy's script without keys is undone if it lists keys, so
 // that the proxy can run it on each node.
 func (d *Dispatcher) runQueued(r *request, tx *engine.Txn) {
-	r.mayWiden = r.cmd.ID.Is(command.Script) && !r.cmd.HasKeys(r.args) && IsProxy(r.session)
+	r.mayWiden = r.cmd.ID.Is(command.Script) && !r.cmd.HasKeys(r.args) && IsProxy(r.session) && !d.unsharded()
 
 	d.run(r, tx)
 	if r.wantsAll {

@@ -172,7 +172,7 @@ func warningAbout(k *controlapi.BigKey) string {
 
 // measure returns the type, size and limit of a value; if its shard is busy, only the size that was known.
 func (s *Service) measure(name string, known int64) (_ controlapi.BigKey, exists bool) {
-	tx, busy, _ := s.o.Engine.TryLock(slotOf(name))
+	tx, busy, _ := s.o.Engine.TryLock(slotOf(s.o.Engine, name))
 	if tx == nil {
 		return controlapi.BigKey{Size: known, Limit: max(known, int64(s.o.Engine.MaxValue()))}, busy
 	}

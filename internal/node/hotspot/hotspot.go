@@ -26,7 +26,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
@@ -44,7 +43,7 @@ type Node interface {
 
 // slotOf returns the slot of a key. All keys in this package are names of package dbkey; clients
 // report and hear only those of their own database, as plain keys.
-func slotOf(name string) uint16 { return ring.SlotString(dbkey.Key(name)) }
+func slotOf(e *engine.Engine, name string) uint16 { return e.Sharding.SlotString(dbkey.Key(name)) }
 
 // Options are the parts of a node that the service uses.
 type Options struct {
@@ -85,7 +84,7 @@ type Service struct {
 func New(ctx context.Context, o Options) *Service {
 	s := &Service{o: o, ctx: ctx}
 	s.own = hotkey.NewTracker(hotkey.Options{Now: o.Now, OnWindow: s.endWindow,
-		Owns:     func(key string) bool { return o.Engine.Serving(slotOf(key)) },
+		Owns:     func(key string) bool { return o.Engine.Serving(slotOf(o.Engine, key)) },
 		Counts:   func() bool { return o.Detector.Sample() > 0 },
 		OnChange: func(c hotkey.Change) { s.changed("", c) }})
 	s.window.Store(new([]hotkey.Count))
@@ -135,9 +134,9 @@ func (s *Service) changed(source string, c hotkey.Change) {
 	s.journal.change(now, source, c)
 	switch {
 	case c.User != "":
-		s.o.Node.Record(event.New(event.HotKeyLevel, slotOf(c.Key), c.Level).By(c.User))
+		s.o.Node.Record(event.New(event.HotKeyLevel, slotOf(s.o.Engine, c.Key), c.Level).By(c.User))
 	case c.Was == hotkey.Cold && c.State != hotkey.Pinned && source == "" && s.journal.mayAnnounce(now):
-		s.o.Node.Record(event.New(event.HotKey, slotOf(c.Key), c.Wanted.Accesses()))
+		s.o.Node.Record(event.New(event.HotKey, slotOf(s.o.Engine, c.Key), c.Wanted.Accesses()))
 	}
 }
 

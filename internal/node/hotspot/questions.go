@@ -77,7 +77,7 @@ func hottest(keys []controlapi.HotKey) []controlapi.HotKey {
 }
 
 func (s *Service) describe(source string, k hotkey.Status) controlapi.HotKey {
-	out := controlapi.HotKey{Key: keypattern.Quote(k.Key), Source: source, Slot: int(slotOf(k.Key)), Node: s.o.ID.String(), Addr: s.o.Addr,
+	out := controlapi.HotKey{Key: keypattern.Quote(k.Key), Source: source, Slot: int(slotOf(s.o.Engine, k.Key)), Node: s.o.ID.String(), Addr: s.o.Addr,
 		WantedReads: k.Wanted.Reads, OwnerReads: k.Owner.Reads, Writes: k.Wanted.Writes, Bytes: k.Owner.Bytes, Share: k.Share,
 		State: string(k.State), Relieved: k.Spared, Level: k.Level.String(), Rule: k.Index + 1, Mode: string(k.Rule.Mode), SinceMS: k.Since.UnixMilli(),
 		EndsMS: max(k.Ends.UnixMilli(), 0),

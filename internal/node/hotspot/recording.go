@@ -58,7 +58,7 @@ func (s *Service) Record(key string, weight uint32, size int, took time.Duration
 	if r == nil || !r.active.Load() || r.due(s.o.Now()) {
 		return
 	}
-	_, selected := slices.BinarySearch(r.slots, int64(slotOf(key)))
+	_, selected := slices.BinarySearch(r.slots, int64(slotOf(s.o.Engine, key)))
 	name := strings.Clone(key[:min(len(key), hotkey.MaxKeyLen)])
 	r.mu.Lock()
 	defer r.mu.Unlock()

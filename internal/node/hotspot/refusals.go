@@ -50,7 +50,7 @@ func (s *Service) Refused(key string, size int64, who controlapi.Refusal) {
 		r.Count, r.FirstMS, r.Size = l.log[i].Count+1, l.log[i].FirstMS, max(size, l.log[i].Size)
 		l.log = slices.Delete(l.log, i, i+1)
 	}
-	l.log, l.slot, l.untold = append(l.log[one(len(l.log) == maxRefusals):], r), slotOf(key), true
+	l.log, l.slot, l.untold = append(l.log[one(len(l.log) == maxRefusals):], r), slotOf(s.o.Engine, key), true
 	s.own.Wake()
 }
 

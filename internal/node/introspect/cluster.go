@@ -121,6 +121,8 @@ func (t *Topology) kindOf(c service.Caller, cmd *command.Command) int {
 		return replyShards
 	case cmd.ID == command.ClusterNodes:
 		return replyNodes
+	case t.view.Unsharded(): // a client that knew only the owner could ask nobody once that has died
+		return replyCopies
 	case !c.ReadOnly() || t.replicas == 0:
 		return replySlots
 	case native(c):

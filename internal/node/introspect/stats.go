@@ -7,6 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/footprint"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/ops/info"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
 )
@@ -40,7 +41,7 @@ func (s *Service) Sessions() (st stats.Sessions) {
 func (s *Service) snapshot(want info.Selection) *stats.Node {
 	st := &stats.Node{Sessions: s.Sessions(), Errors: s.rec.errorCodes(), Cluster: s.o.Node.Topology().stats()}
 	now, c := s.o.Now(), &st.Clients
-	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Release: s.o.Release, Zone: s.o.Zone, Port: s.o.Port, Single: s.o.Single,
+	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Release: s.o.Release, Zone: s.o.Zone, Port: s.o.Port, Single: s.o.Single, Unsharded: s.o.Engine.Sharding == ring.Unsharded,
 		ConfigFile: s.o.Diagnostics.ConfigFile, Time: now, Uptime: now.Sub(s.started)}
 	st.Server.UserCPU, st.Server.SystemCPU = CPUTime()
 	st.Server.LogLinesDropped = logqueue.Of(s.o.Values.Logger).Dropped()

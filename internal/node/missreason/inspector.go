@@ -12,7 +12,6 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -101,7 +100,7 @@ func (w *Inspector) Adopted(v *topology.View) {
 
 // Inspect says what this node knows about a key, given by its name of package dbkey.
 func (w *Inspector) Inspect(name []byte) Evidence {
-	slot := ring.Slot(dbkey.Key(name))
+	slot := w.eng.Sharding.Slot(dbkey.Key(name))
 	t := evidenceOf(w.eng.Trace(slot, name))
 	t.OtherDBs = w.otherDatabases(slot, name)
 	t.State = w.barrier.Copies().State(slot).String()

@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -145,7 +144,7 @@ func (s *Service) Survey(tx *engine.Txn, db dbkey.DB, cmd *command.Command, args
 		switch {
 		case write == protection.Counts:
 			u.Counts = weight
-		case s.awaitsStore(s.place(db, ring.Slot(key), key)), bytes.Contains(key, []byte(djangoPages)):
+		case s.awaitsStore(s.place(db, s.o.Engine.Sharding.Slot(key), key)), bytes.Contains(key, []byte(djangoPages)):
 		case write == protection.Adds:
 			u.Adds = weight
 		default:

@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -37,7 +36,7 @@ func (s *Service) Checked(tx *engine.Txn, by Caller, db dbkey.DB, cmd *command.C
 		}
 
 		g, found := glance(tx, db, key)
-		at := s.place(db, ring.Slot(key), key)
+		at := s.place(db, s.o.Engine.Sharding.Slot(key), key)
 		now := s.o.Now()
 		lead := s.leadOf(r, at)
 		if !found || g.Deadline == 0 || lead == noLead || g.Deadline-now > lead+checkHolds {

@@ -14,7 +14,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -243,7 +242,7 @@ func (s *Service) uncopied(names []string) float64 {
 
 func (s *Service) answerHolding(names []string) (all []holding, _ error) {
 	for _, name := range names[:min(len(names), maxExamples)] {
-		tx := s.o.Engine.LockAny(ring.SlotString(dbkey.Key(name)))
+		tx := s.o.Engine.LockAny(s.o.Engine.Sharding.SlotString(dbkey.Key(name)))
 		has := tx.Has(tx.SelectName([]byte(name)))
 		all = append(all, holding{Served: has && tx.Serving(), Replica: has && tx.IsReplica()})
 		tx.Unlock()

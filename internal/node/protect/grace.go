@@ -7,7 +7,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/expired"
 )
@@ -155,7 +154,7 @@ func (s *Service) giveExpired(store *expired.Store, q *Read, tx *engine.Txn, mar
 		copied = from - size
 
 		bulk := w.StartBulk()
-		buf, ok := store.Append(w.Buf, ring.Slot(key), q.DB, key)
+		buf, ok := store.Append(w.Buf, s.o.Engine.Sharding.Slot(key), q.DB, key)
 		if !ok {
 			w.CutBulk(bulk)
 			continue
@@ -166,7 +165,7 @@ func (s *Service) giveExpired(store *expired.Store, q *Read, tx *engine.Txn, mar
 		copied = from
 		room -= v.Size + bulkOverhead
 
-		s.noteServed(q, r, s.place(q.DB, ring.Slot(key), key), tx.Now()-v.Deadline, tx.Now())
+		s.noteServed(q, r, s.place(q.DB, s.o.Engine.Sharding.Slot(key), key), tx.Now()-v.Deadline, tx.Now())
 	}
 
 	if len(w.Buf) > end {
@@ -186,7 +185,7 @@ func (s *Service) withholdsReload(store *expired.Store, q *Read, tx *engine.Txn,
 		return nil, expired.Value{}
 	}
 
-	at := s.place(q.DB, ring.Slot(key), key)
+	at := s.place(q.DB, s.o.Engine.Sharding.Slot(key), key)
 	v, found := s.expiredValue(store, r, at, tx.Now())
 	if !found || s.admitsReload(r, at, tx.Now()) || v.Size+bulkOverhead > room {
 		return nil, v

@@ -11,7 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/memcache"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -59,7 +58,7 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 		if found && !q.waited() {
 			continue
 		}
-		at, now := s.place(q.DB, ring.Slot(key), key), s.o.Now()
+		at, now := s.place(q.DB, s.o.Engine.Sharding.Slot(key), key), s.o.Now()
 		if !found && s.sparesWait(q, r, at, now) {
 			continue
 		}
@@ -176,7 +175,7 @@ func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *
 	if r == nil && !null {
 		return false
 	}
-	slot := ring.Slot(key)
+	slot := s.o.Engine.Sharding.Slot(key)
 	if r == nil {
 		if weight, counts := s.Picks(slot); counts {
 			if _, found := tx.Glance(key); !found {

@@ -8,7 +8,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/expired"
@@ -78,7 +77,7 @@ func (e *Edits) Note(tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][
 		if e.merges(tx, db, key, use, write) {
 			continue
 		}
-		d := edit{rule: e.s.book.Load().match(db, key), db: db, slot: ring.Slot(key), deletes: use == protection.Delete, reads: use.Reads(), weight: passed}
+		d := edit{rule: e.s.book.Load().match(db, key), db: db, slot: e.s.o.Engine.Sharding.Slot(key), deletes: use == protection.Delete, reads: use.Reads(), weight: passed}
 		if d.deletes {
 			d.weight = e.s.sample.weigh(d.slot)
 		} else if !d.reads && e.s.sample.follows(d.slot) {

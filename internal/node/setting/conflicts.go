@@ -43,6 +43,9 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 	if v.Single && (len(v.Seeds) > 0 || v.Discovery != nil || v.Replicas > 0 || p != nil && p.Discovery != "" && p.Discovery != "static") {
 		add(keys{"single", "seeds", "discovery", "replicas"}, "a single node is in no cluster; remove seeds, discovery and replicas, or turn single off")
 	}
+	if v.Single && v.Unsharded() {
+		add(keys{"single", "placement"}, "a single node takes no replicas; to have some, turn single off, since placement unsharded also lets any keys go together")
+	}
 	gossips := v.gossips()
 	_, port, _ := net.SplitHostPort(v.Addr)
 	if n, _ := strconv.Atoi(port); gossips && v.GossipAddr == "" && n > MaxDataPort {

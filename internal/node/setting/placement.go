@@ -39,8 +39,29 @@ func (p ownPlacement) Place(nodes []ring.Node, t *ring.Table) {
 	}
 }
 
+// Unsharded tells whether all keys have one slot. A program's own placement of that name is only a placement.
+func (v *Values) Unsharded() bool {
+	return (v.Placement == ring.NameUnsharded) && (v.PlaceSlots == nil)
+}
+
+// placementNames are the values of the key placement.
+func placementNames(own []string) []string {
+	names := ring.Names()
+	if !slices.Contains(own, ring.NameUnsharded) {
+		names = append(names, ring.NameUnsharded)
+	}
+
+	return append(names, own...)
+}
+
 // ValidatePlacement refuses a placement that does not exist or must not be used.
 func (v *Values) ValidatePlacement() error {
+	if v.Unsharded() {
+		return nil
+	}
+	if v.Placement == ring.NameOneOwner {
+		return fmt.Errorf("%w: the name %q is reserved; write placement: %s", errs.ErrConfig, v.Placement, ring.NameUnsharded)
+	}
 	if v.PlaceSlots == nil {
 		_, err := ring.New(v.Placement, ring.Params{Tokens: v.Tokens, Bound: v.Bound})
 		return err

@@ -40,17 +40,17 @@ const (
 	clusterMaxCollection            = 64 << 20
 )
 
-// defaultMaxValue is greater for a single node, which stands in for a Redis and moves no values.
+// defaultMaxValue is greater for a single node and an unsharded cluster, which stand in for one Redis.
 func (v *Values) defaultMaxValue() string {
-	if !v.Single {
+	if !v.Single && !v.Unsharded() {
 		return FormatSize(clusterMaxValue)
 	}
 	return FormatSize(max(min(singleMaxValue, v.MaxMemory/4)&^(LeastMaxValue-1), clusterMaxValue))
 }
 
-// defaultMaxCollection leaves a single node, which moves no collections, all that the engine allows one.
+// defaultMaxCollection leaves those two all that the engine allows one.
 func (v *Values) defaultMaxCollection() string {
-	if !v.Single {
+	if !v.Single && !v.Unsharded() {
 		return FormatSize(clusterMaxCollection)
 	}
 

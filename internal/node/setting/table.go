@@ -280,8 +280,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 func placementKeys(v *Values, p *Process) []Key {
 	byMemory := func() { v.Weight = min(float64(v.MaxMemory)/(1<<30), topology.MaxWeight) }
 	return []Key{
-		{Name: "placement", Default: "ring", Example: "ring", Kind: oneOf(&v.Placement, append(ring.Names(), p.Custom.PlacementNames()...)...), UnlessSame: cannotJoin,
-			Usage: "how slots are assigned to nodes"},
+		{Name: "placement", Default: "ring", Example: "ring", Kind: oneOf(&v.Placement, placementNames(p.Custom.PlacementNames())...), UnlessSame: cannotJoin,
+			Usage: "how slots are assigned to nodes; with unsharded, one node has all keys and the others hold its replicas, so any keys may be used together"},
 		{Name: "tokens", Default: "160", Example: "160", Kind: count(&v.Tokens, 1, ring.MaxTokens), UnlessSame: cannotJoin,
 			Usage: "virtual nodes per unit of weight"},
 		{Name: "weight", Default: "1", Example: "2", Kind: weight(&v.Weight).orAuto(byMemory),

@@ -374,8 +374,13 @@ func cluster(s *stats.Node) []Field {
 	if s.Server.Single {
 		enabled = 0
 	}
+	unsharded := 0
+	if s.Server.Unsharded {
+		unsharded = 1
+	}
 	return slices.Concat([]Field{
 		field("cluster_enabled", enabled).exporter("redis_cluster_enabled"),
+		field("ringcache_unsharded", unsharded),
 		field("ringcache_state", m.State),
 		field("ringcache_presence", m.Presence),
 		field("ringcache_slots_opening", m.SlotsOpening).

@@ -46,6 +46,9 @@ type Node struct {
 	ID     string
 	Weight float64
 	Zone   string
+	// Boot and Term are those of a member. Only the placement of an unsharded cluster gets them.
+	Boot uint64
+	Term uint32
 }
 
 // Table holds the owner of every slot, as an index into the nodes or NoOwner.
@@ -135,6 +138,8 @@ func New(name string, p Params) (Placement, error) {
 		place = modulo{}
 	case NameContiguous:
 		place = contiguous{}
+	case NameOneOwner:
+		place = oneOwner{}
 	default:
 		fault = errors.Join(unknownPlacement(name, Names()), fault)
 	}

@@ -71,7 +71,9 @@ type Member struct {
 	Progress float64 `json:"progress"`
 	// OldWeight is the previous weight during a change of weight, and 0 otherwise.
 	OldWeight float64 `json:"old_weight,omitempty"`
-	Zone      string  `json:"zone,omitempty"`
+	// Term is 0, but in an unsharded cluster: there a node that has taken the slots over raises it above all others.
+	Term uint32 `json:"term,omitempty"`
+	Zone string `json:"zone,omitempty"`
 	// Host is the advertised IP or host name of the data port.
 	Host string `json:"host"`
 	Port uint16 `json:"port"`

@@ -30,7 +30,9 @@ func (v *View) Successors(dst []int, slot uint16, n int) []int {
 	zones := [2]string{v.members[owner].Zone, v.members[first].Zone}
 	best, apart, hash := -1, -1, uint64(0)
 	var key [len(NodeID{}) + 2]byte
-	key[0], key[1] = byte(slot>>8), byte(slot)
+	if !v.Unsharded() { // there all slots have the same holders, so that clients get one range
+		key[0], key[1] = byte(slot>>8), byte(slot)
+	}
 	for i := range v.members {
 		if m := &v.members[i]; i == owner || i == first || m.State != Active || m.Weight == 0 {
 			continue
@@ -162,7 +164,7 @@ func (v *View) computeSuccessors(next *ring.Table) {
 // pinnedSuccessors corrects the successors of a layout: the second choice of a pin owns
 // the slot when the first is gone, and not the owner that the placement gives.
 func (v *View) pinnedSuccessors(l *layout, after *ring.Table) {
-	if len(v.pins) == 0 {
+	if (len(v.pins) == 0) || v.Unsharded() {
 		return
 	}
 	index := make(map[string]uint16, len(l.nodes))

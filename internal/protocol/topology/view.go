@@ -44,6 +44,15 @@ func (p Params) NewPlacement() (ring.Placement, error) {
 	return ring.New(p.Placement, ring.Params{Tokens: p.Tokens, Bound: p.Bound})
 }
 
+// Sharding returns in which slots a cluster with these parameters stores its keys.
+func (p Params) Sharding() ring.Sharding {
+	if p.Placement == ring.NameOneOwner {
+		return ring.Unsharded
+	}
+
+	return ring.Sharded
+}
+
 // String names the parameters for messages, as in
 // "placement ring, 160 tokens, bound 1.05".
 func (p Params) String() string {
@@ -187,6 +196,9 @@ func (v *View) Epoch() Epoch { return v.epoch }
 
 // Params returns the ring parameters with their defaults filled in.
 func (v *View) Params() Params { return v.params }
+
+// Unsharded tells whether all keys are in one slot, and all slots have one owner.
+func (v *View) Unsharded() bool { return v.params.Sharding() == ring.Unsharded }
 
 // Placement returns the one that has placed the slots.
 func (v *View) Placement() ring.Placement { return v.place }

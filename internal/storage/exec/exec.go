@@ -112,6 +112,24 @@ func SlotOf(cmd *command.Command, args [][]byte) (uint16, Keys) {
 	return slot, OneSlot
 }
 
+// SlotIn is SlotOf for a cluster that may be unsharded. There every script needs the slot, since it may use keys that it
+// has not declared.
+func SlotIn(s ring.Sharding, cmd *command.Command, args [][]byte) (uint16, Keys) {
+	switch {
+	case s == ring.Sharded:
+		return SlotOf(cmd, args)
+	case cmd.ID.Is(command.Script) || cmd.HasKeys(args):
+		return 0, OneSlot
+	}
+
+	return 0, NoKeys
+}
+
+// anyKeys tells whether a script may use all keys that the application has.
+func (c *Call) anyKeys() bool {
+	return c.Single || ((c.Eng != nil) && (c.Eng.Sharding == ring.Unsharded))
+}
+
 // Run executes a command that Has reports and whose arity was checked. If it has keys, the caller
 // has locked their slots.
 func Run(c *Call) {

@@ -9,7 +9,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -108,7 +107,7 @@ func (r *Script) Call(args [][]byte, w *resp.Writer) {
 }
 
 // Clustered reports whether the script runs on a node with cluster support.
-func (r *Script) Clustered() bool { return !r.inner.Single }
+func (r *Script) Clustered() bool { return !r.inner.anyKeys() }
 
 // Permits reports whether the user of the script may run a command, and whether
 // there is such a command.
@@ -257,7 +256,7 @@ func (c *Call) fromScript(r *Script) {
 		r.selectDB(c)
 	case cmd.ID == command.SwapDB && !c.Single:
 		c.W.Error(errSwapInCluster)
-	case listsKeys(cmd) && !c.Tx.Whole() && c.MayWiden:
+	case c.widensFor(cmd) && !c.Tx.Whole() && c.MayWiden:
 		r.narrow = true
 		c.W.Error(errScriptRefused)
 	case cmd.ID == command.BitOp && valuesSize(c.Tx, c.Args[3:]) > maxScriptBitOp:
@@ -266,7 +265,7 @@ func (c *Call) fromScript(r *Script) {
 		c.W.Error("ERR " + ScriptKilled)
 	case publishes(cmd.ID) && c.Messages != nil:
 		r.publish(c)
-	case hasKeys && Has(cmd.ID), OverAllKeys(cmd.ID) && c.Tx.Whole() && (c.Single || listsKeys(cmd)):
+	case hasKeys && Has(cmd.ID), OverAllKeys(cmd.ID) && c.Tx.Whole() && (c.Single || c.widensFor(cmd)):
 		if c.Read != nil && cmd.Flags.Has(command.ReadOnly) {
 			r.noteReads(c)
 		}
@@ -300,6 +299,14 @@ func listsKeys(cmd *command.Command) bool {
 	return OverAllKeys(cmd.ID) && !cmd.ID.Is(command.Script) && !cmd.Flags.Has(command.Write)
 }
 
+// widensFor reports whether a script in a cluster gets all slots for a command. In a sharded cluster, a flush would
+// reach only one node's keys.
+func (c *Call) widensFor(cmd *command.Command) bool {
+	flushes := (cmd.ID == command.FlushAll) || (cmd.ID == command.FlushDB)
+
+	return listsKeys(cmd) || (flushes && !c.Single && c.anyKeys())
+}
+
 func publishes(id command.ID) bool { return id == command.Publish || id == command.SPublish }
 
 // denies asks the guard.
@@ -318,14 +325,17 @@ func (c *Call) owns() bool {
 	if c.Tx.Spans() {
 		return c.spansKeys()
 	}
-	slot, keys := SlotOf(c.Cmd, c.Args)
-	return c.Tx != nil && keys == OneSlot && slot == c.Slot
+	if c.Tx == nil {
+		return false
+	}
+	slot, keys := SlotIn(c.Eng.Sharding, c.Cmd, c.Args)
+	return keys == OneSlot && slot == c.Slot
 }
 
 func (c *Call) servesKeys() bool {
 	var room [32]int
 	for _, k := range c.Cmd.AppendKeys(room[:0], c.Args) {
-		if !c.Eng.Serving(ring.Slot(c.Args[k])) {
+		if !c.Eng.Serving(c.Eng.Sharding.Slot(c.Args[k])) {
 			return false
 		}
 	}

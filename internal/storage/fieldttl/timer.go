@@ -168,7 +168,7 @@ func (t *Timer) takeDue(now int64) *hash {
 }
 
 func (t *Timer) expire(db engine.DB, key []byte) {
-	tx, err := t.eng.Lock(ring.Slot(key))
+	tx, err := t.eng.Lock(t.eng.Sharding.Slot(key))
 	if err != nil {
 		return // the slot's next owner will find it
 	}

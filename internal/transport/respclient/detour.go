@@ -106,6 +106,38 @@ func (p *Pipeline) nextWire(c *Call) *wire {
 	return holder
 }
 
+// overtake sends a read to its replica, past the calls of its slot that wait for the silent owner. It reports false
+// if there are none, or if the read has to take its turn.
+func (p *Pipeline) overtake(c *Call) bool {
+	slot := &p.slots[c.Slot]
+	if !c.MayLag || (!slot.held && (slot.sent == 0) && (slot.overtaking == 0)) || p.asides.has(c) {
+		return false
+	}
+
+	holder, _ := p.replicaFor(c)
+	if holder == nil {
+		return false
+	}
+
+	// A connection is refused, and resumed, for a whole slot. So calls that rely on that must not share it with this one.
+	if owner := p.wireFor(c); (slot.sent > 0) && ((owner == nil) || (slot.via != owner.id)) {
+		return false
+	}
+	if holder.conn == nil {
+		holder.dial()
+		return false
+	}
+	if (len(holder.out) > maxWireQueue) || holder.backlog.isFull() || (p.nextWire(c) != holder) {
+		return false
+	}
+
+	c.overtakes = true
+	slot.overtaking++
+	holder.send(c)
+
+	return true
+}
+
 // beginDetours keeps calls off the steady path for a while, since that knows only owners.
 func (p *Pipeline) beginDetours() {
 	p.m.now = time.Since(p.m.epoch)
@@ -127,7 +159,7 @@ func (w *wire) divertReads() {
 	}
 
 	p.beginDetours()
-	w.withdraw(func(c *Call) bool {
+	w.withdrawEach(func(c *Call) bool {
 		holder, _ := p.replicaFor(c)
 		return holder != nil || c.replicaAge > 0
 	})

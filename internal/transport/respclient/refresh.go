@@ -184,7 +184,7 @@ func (r *Router) candidates(hint string) []*endpoint {
 			list = append(list, e)
 		}
 	}
-	nodes := slices.Clone(r.table.Load().nodes)
+	nodes := r.table.Load().members()
 	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	slices.SortStableFunc(nodes, func(a, b *endpoint) int {
 		switch ca, cb := a.connected(), b.connected(); {
@@ -305,7 +305,7 @@ func (r *Router) askTable(ctx context.Context, e *endpoint) (*Table, error) {
 	}
 	if v.Kind == resp.Error {
 		text := string(v.Str)
-		if !noCluster(text, len(r.table.Load().nodes) > 1) {
+		if !noCluster(text, len(r.table.Load().members()) > 1) {
 			return nil, fmt.Errorf("%s: CLUSTER SLOTS: %w", e.addr, resp.ReplyError(text))
 		}
 		return newTable([]Owned{{First: 0, Last: ring.Slots - 1, Addr: e.addr}}, r.pool.endpoint)

@@ -29,17 +29,22 @@ func (w *wire) followFailover() {
 
 // withdraw holds the waiting calls of those slots in which all may leave, and returns them.
 func (w *wire) withdraw(mayLeave func(*Call) bool) (held []*Call) {
-	waiting := w.pending[w.head:]
 	stays := map[uint16]bool{}
-	for _, entry := range waiting {
+	for _, entry := range w.pending[w.head:] {
 		if c := entry.call; c != nil && !stays[c.Slot] && !mayLeave(c) {
 			stays[c.Slot] = true
 		}
 	}
 
+	return w.withdrawEach(func(c *Call) bool { return !stays[c.Slot] })
+}
+
+// withdrawEach holds the waiting calls that may leave, whatever else waits in their slots, and returns them.
+func (w *wire) withdrawEach(mayLeave func(*Call) bool) (held []*Call) {
+	waiting := w.pending[w.head:]
 	for i, entry := range waiting {
 		c := entry.call
-		if c == nil || stays[c.Slot] {
+		if c == nil || !mayLeave(c) {
 			continue
 		}
 

@@ -55,6 +55,27 @@ func (t *Table) Nodes() []string {
 	return list
 }
 
+// Members returns the addresses of all owners, and then of the nodes that only hold replicas, as in an unsharded cluster.
+func (t *Table) Members() []string {
+	var addrs []string
+	for _, e := range t.members() {
+		addrs = append(addrs, e.addr)
+	}
+
+	return addrs
+}
+
+func (t *Table) members() []*endpoint {
+	all := slices.Clone(t.nodes)
+	for _, e := range t.holders {
+		if !slices.Contains(t.nodes, e) {
+			all = append(all, e)
+		}
+	}
+
+	return all
+}
+
 func (t *Table) owner(slot uint16) *endpoint { return t.chunks[slot/chunkSlots].find(slot, t.nodes) }
 
 // copyOf returns the node that keeps copies of a slot, nil if none is known.

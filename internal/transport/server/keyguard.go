@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // KeyGuard hears of each command on keys before it runs, and may hold it. All other commands pass it by, so that
@@ -81,7 +80,7 @@ func (s *Session) holdsKeys(cmd *command.Command, args [][]byte) bool {
 	case len(keys) == 0:
 		s.w.Error("TRYAGAIN this node was cut off, and is still catching up with the others; repeat the command")
 	default:
-		s.w.Error("TRYAGAIN slot " + strconv.Itoa(int(ring.Slot(words[keys[0]]))) + " is changing its owner; repeat the command")
+		s.w.Error("TRYAGAIN slot " + strconv.Itoa(int(s.srv.sharding.Slot(words[keys[0]]))) + " is changing its owner; repeat the command")
 	}
 	if cmd.ID == command.Exec {
 		s.srv.o.Handler.Forget(s) // every EXEC ends the watches

@@ -15,6 +15,9 @@ import (
 // are refused as well, until the client sends CLIENT CAPA resume=<slot>.
 type refusedSlots map[uint16]struct{}
 
+// unknownSharding is no slot. It stays among the refused ones until the client has said replycode.CapaUnsharded.
+const unknownSharding = ring.Slots
+
 // note looks at the encoded error reply to a command.
 func (r refusedSlots) note(cmd *command.Command, reply []byte) {
 	for _, prefix := range []string{"-MOVED ", "-ASK ", "-TRYAGAIN slot "} {
@@ -32,6 +35,12 @@ func (r refusedSlots) note(cmd *command.Command, reply []byte) {
 func (s *Session) declareOrder(word []byte) {
 	if isWord(word, "ORDERED") && s.refused == nil {
 		s.refused = refusedSlots{}
+		if s.srv.sharding == ring.Unsharded {
+			s.refused[unknownSharding] = struct{}{}
+		}
+	}
+	if string(word) == replycode.CapaUnsharded {
+		delete(s.refused, unknownSharding)
 	}
 	if string(word) == replycode.CapaSignOff {
 		s.change(func(p *profile) { p.signsOff = true })
@@ -74,10 +83,20 @@ func (s *Session) signsOff() bool {
 func (s *Session) overtakes(cmd *command.Command, args [][]byte) bool {
 	var room [8]int
 	keys := cmd.AppendKeys(room[:0], args)
-	if len(keys) == 0 {
+	slot := uint16(0)
+	switch {
+	case len(keys) > 0:
+		slot = s.srv.sharding.Slot(args[keys[0]])
+	case s.srv.sharding == ring.Sharded:
+		return false
+	case !cmd.ID.Is(command.Script) && !cmd.Flags.Has(command.Write) && !cmd.Flags.Has(command.ReadOnly): // those reach the one slot without a key
 		return false
 	}
-	slot := ring.Slot(args[keys[0]])
+
+	if _, outdated := s.refused[unknownSharding]; outdated {
+		s.w.Error(replycode.Mismatch + " " + replycode.NeedsUnsharded)
+		return true
+	}
 	if _, refused := s.refused[slot]; !refused {
 		return false
 	}

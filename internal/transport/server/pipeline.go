@@ -31,9 +31,9 @@ type batch struct {
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
 // prefetch announces the first n keys.
-func (b *batch) prefetch(to Store, db dbkey.DB, n int) {
+func (b *batch) prefetch(to Store, sharding ring.Sharding, db dbkey.DB, n int) {
 	for i, key := range b.keys[:n] {
-		b.slots[i] = ring.Slot(key)
+		b.slots[i] = sharding.Slot(key)
 	}
 	if n > 1 {
 		to.Prefetch(db, b.slots[:n], b.keys[:n], b.endsWithWrite())
@@ -74,7 +74,7 @@ func (s *Session) executeBatch(in []byte) (n int) {
 			keys++
 		}
 	}
-	b.prefetch(s.srv.store, s.DB(), keys)
+	b.prefetch(s.srv.store, s.srv.sharding, s.DB(), keys)
 	slots, ordinary := b.slots[:], s.ordinary()
 	for i := 0; ; {
 		args, size := b.Command(i)
