@@ -24,6 +24,7 @@ func (n *Node) openEngine() (err error) {
 
 	o := n.withCompression(n.o.Engine)
 	o.FileIsTaken = n.o.StandIn.AwaitDir != nil
+	o.MayReshard = func(note []byte) error { return checkReshard(o.File, o.Sharding, note) }
 	o.OnLoad = func(load engine.Load) {
 		watcher.Go(func() { n.watchLoad(load, loaded) }) // ends with this function
 		if n.o.Engine.OnLoad != nil {

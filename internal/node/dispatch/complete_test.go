@@ -33,6 +33,7 @@ var noWays = map[string]string{
 	"Transact":     "it is where the way of a transaction begins",
 	"transact":     "it runs the commands of a transaction that commit has checked",
 	"watch":        "it reads no value, and takes its lock as a transaction does",
+	"widen":        "it exchanges the lock of a transaction, before lockForExec and commit apply the guards",
 	"pull":         "it takes its caller's lock again",
 	"prefetch":     "it only sends for a key",
 	"ValueRefused": "it only notes why a key is missing",

@@ -217,7 +217,7 @@ func (d *Dispatcher) Transact(s Session, t Transaction, w *resp.Writer, mayWait 
 	}
 	var tx *engine.Txn
 	var script *scriptImport
-	if hasSlot || st.keyed {
+	if hasSlot || (st.keyed && d.unsharded() && !t.Failed()) {
 		var span *engine.Span
 		if d.unsharded() && st.wide && mayWait {
 			span = d.spans.Get().(*engine.Span)

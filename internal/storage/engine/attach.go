@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
@@ -22,6 +23,8 @@ type Attachment struct {
 	// keys or values.
 	Converted        bool
 	NoRoom, TooLarge int64
+	// Resharded says that the file had another Sharding. Whatever its note says about slots is void.
+	Resharded bool
 	// Undecodable entries were compressed, and have been dropped for the reason given.
 	Undecodable    int64
 	UndecodableWhy string
@@ -72,12 +75,12 @@ func (e *Engine) openFile(o *Options) (err error) {
 
 // attach takes over what the previous process left in the file, or says why it
 // cannot. When it returns, the file is marked as in use. Nothing else runs yet.
-func (e *Engine) attach(onLoad func(Load)) error {
+func (e *Engine) attach(o *Options) error {
 	if e.file == nil {
 		return nil
 	}
 	seed := e.seed
-	im, err := e.takeOver(onLoad)
+	im, err := e.takeOver(o)
 	if errors.Is(err, errs.ErrConfig) {
 		return fmt.Errorf("engine: %w", err) // the file is as it was
 	}
@@ -113,7 +116,7 @@ func (e *Engine) attach(onLoad func(Load)) error {
 
 // takeOver reads the file. errs.ErrConfig and an error of the system leave it for another attempt;
 // any other is the reason to start empty.
-func (e *Engine) takeOver(onLoad func(Load)) (*image, error) {
+func (e *Engine) takeOver(o *Options) (*image, error) {
 	h, err := e.file.header()
 	if err == nil {
 		err = h.Layout.readableBy(e.layout())
@@ -130,14 +133,14 @@ func (e *Engine) takeOver(onLoad func(Load)) (*image, error) {
 		return nil, err
 	}
 	e.flattened = e.file.readFlatList(&h)
-	if h.Layout != e.layout() || !e.hasRoomFor(section) {
-		return e.convert(h.Layout, section, lead, onLoad)
+	if h.Layout != e.layout() || h.sharding() != e.Sharding || !e.hasRoomFor(section) {
+		return e.convert(&h, section, lead, o)
 	}
 	im, err := e.decode(section)
 	if err != nil {
 		return nil, err
 	}
-	e.announceLoad(onLoad, im, &e.arena.Shape, 1)
+	e.announceLoad(o.OnLoad, im, &e.arena.Shape, 1)
 	if err := e.file.Load(&e.arena.Arena, im.chunks); err != nil {
 		return nil, err
 	}
@@ -407,6 +410,9 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	if dictionaries.needed() {
 		version = latestVersion
 		dictionaries.encode(&body)
+	}
+	if e.Sharding == ring.Unsharded {
+		version = unshardedVersion
 	}
 	k.Bytes = e.used.Load()
 	im.chunks = e.arena.Kept()

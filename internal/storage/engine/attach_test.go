@@ -312,7 +312,7 @@ func TestAttachRefused(t *testing.T) {
 				b[40]++
 				return b
 			}, want: "head is damaged"},
-			"version":      {damage: head(func(h *fileHeader) { h.Version = latestVersion + 1 }), want: "version 4"},
+			"version":      {damage: head(func(h *fileHeader) { h.Version = unshardedVersion + 1 }), want: "version 5"},
 			"byte order":   {damage: head(func(h *fileHeader) { h.Layout[0] = 0x01020304 }), want: "byte order"},
 			"no clean end": {damage: head(func(h *fileHeader) { h.State = stateInUse }), want: "did not end cleanly"},
 			"section": {damage: func(b []byte) []byte {

@@ -18,6 +18,7 @@ import (
 // layout, or that needs more memory than the limit allows, is converted: its records are read
 // segment by segment, the oldest first, and stored as arrivals. So if not all of them fit, the
 // hottest stay (displace.go), and the process never holds more than its limit and one segment.
+// So is a file with another Sharding, whose records get the slots of their keys.
 
 // conversion is the state of Engine.convert.
 type conversion struct {
@@ -35,7 +36,8 @@ type conversion struct {
 // convert fills an empty engine from a file that it cannot take over as it is. Unless the file
 // lives in memory, it is only read. One in memory is given back to the system as it is read, so
 // that old and new together need no more memory than the larger one.
-func (e *Engine) convert(layout fileLayout, section []byte, lead int64, onLoad func(Load)) (*image, error) {
+func (e *Engine) convert(h *fileHeader, section []byte, lead int64, o *Options) (*image, error) {
+	layout := h.Layout
 	old, err := describedBy(layout, e.now)
 	if err != nil {
 		return nil, err
@@ -44,7 +46,13 @@ func (e *Engine) convert(layout fileLayout, section []byte, lead int64, onLoad f
 	if err != nil {
 		return nil, err
 	}
-	e.announceLoad(onLoad, im, &old.arena.Shape, 2) // one pass verifies, and one stores
+	e.found.Resharded = h.sharding() != e.Sharding
+	if e.found.Resharded && (o.MayReshard != nil) {
+		if err := o.MayReshard(im.note); err != nil {
+			return nil, fmt.Errorf("%w: %w", errs.ErrConfig, err)
+		}
+	}
+	e.announceLoad(o.OnLoad, im, &old.arena.Shape, 2) // one pass verifies, and one stores
 	if err := e.file.Verify(&old.arena.Shape, im.chunks); err != nil {
 		return nil, err
 	}
@@ -174,17 +182,21 @@ func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error 
 		c.e.found.TooLarge++
 		return nil
 	}
+	slot := r.slot()
+	if c.e.found.Resharded {
+		slot = c.e.Sharding.Slot(a.Key)
+	}
 	c.met++
 	if tooLarge {
-		c.e.restoreInPages(r.slot(), a, now)
+		c.e.restoreInPages(slot, a, now)
 		return nil
 	}
 	if r.paged() {
-		return c.copyPages(s, r.slot(), a, now)
+		return c.copyPages(s, slot, a, now)
 	}
 	c.e.CatchUp(r.klen() + r.vlen())
 	c.e.compressArrival(&c.encoded, &a)
-	c.e.restore(r.slot(), &a, now)
+	c.e.restore(slot, &a, now)
 	return nil
 }
 

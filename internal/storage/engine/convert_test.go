@@ -110,7 +110,7 @@ func TestReadErrorEmptiedTheFile(t *testing.T) {
 	defer unreadable.Close()
 	failing, _ := newTest(t, o)
 	failing.file = &arenaFile{arena.NewFile(unreadable)}
-	err = failing.attach(nil)
+	err = failing.attach(new(Options))
 	failing.file = nil
 	if !errors.As(err, new(*fs.PathError)) {
 		t.Errorf("attach: %v", err)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
@@ -29,8 +30,10 @@ const (
 	plainVersion = 1
 	// latestVersion is version 2 with records that release 46a1007 would misread: paged strings and compressed ones.
 	latestVersion = 3
-	headLen       = 96
-	maxSection    = 1 << 30
+	// unshardedVersion is any of those with all keys in slot 0, where releases up to 0.2.0 would not find them.
+	unshardedVersion = 4
+	headLen          = 96
+	maxSection       = 1 << 30
 
 	stateInUse     = 1 // or the process ended without cleaning up
 	stateClean     = 2
@@ -80,6 +83,14 @@ type fileHeader struct {
 	Layout             fileLayout
 	_                  uint32
 	Place, Length, Sum uint64 // of the section
+}
+
+func (h *fileHeader) sharding() ring.Sharding {
+	if h.Version == unshardedVersion {
+		return ring.Unsharded
+	}
+
+	return ring.Sharded
 }
 
 func (h *fileHeader) encode() []byte {
@@ -170,8 +181,8 @@ func (af *arenaFile) header() (h fileHeader, err error) {
 	switch err := h.decode(b); {
 	case err != nil:
 		return h, err
-	case h.Version < plainVersion || h.Version > latestVersion:
-		return h, fmt.Errorf("it has version %d, this process reads up to %d", h.Version, latestVersion)
+	case h.Version < plainVersion || h.Version > unshardedVersion:
+		return h, fmt.Errorf("it has version %d, this process reads up to %d", h.Version, unshardedVersion)
 	case h.State == stateDiscarded:
 		return h, errDiscarded
 	case h.State != stateClean:
