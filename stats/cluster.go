@@ -76,6 +76,9 @@ type Handoff struct {
 
 // Replication describes the copies that the node sends, and those that it holds.
 type Replication struct {
+	// Primary is the address of the node whose replica this one is, in an unsharded cluster; else "".
+	Primary string
+
 	Replicas int // configured copies of each slot
 	Targets  []Target
 	Resyncs  uint64 // slots that had to be sent again

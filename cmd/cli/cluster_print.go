@@ -64,7 +64,11 @@ func statusTable(w io.Writer, s controlapi.Status) {
 		fmt.Fprintf(w, "note\t%s\n", pasteable(w, text))
 	}
 	troubleLines(w, &s)
-	fmt.Fprintf(w, "members\t%d, %d own slots\n", s.Members, s.Owners)
+	if s.Primary != "" {
+		fmt.Fprintf(w, "members\t%d, unsharded: %s is the primary, and %d can take over\n", s.Members, s.Primary, s.Standbys)
+	} else {
+		fmt.Fprintf(w, "members\t%d, %d own slots\n", s.Members, s.Owners)
+	}
 	fmt.Fprintf(w, "slots\t%d owned, %d served\n", s.SlotsOwned, s.SlotsServed)
 	fmt.Fprintf(w, "view\t%s, epoch %d\n", s.View, s.Epoch)
 	fmt.Fprintf(w, "keys\t%d\n", s.Keys)
@@ -138,6 +142,9 @@ func nodesTable(w io.Writer, nodes []controlapi.Node) {
 		state := n.State
 		if n.Progress > 0 {
 			state += " " + percentText(n.Progress)
+		}
+		if n.Role != "" {
+			state += " " + n.Role
 		}
 		health := n.Health
 		if n.Degraded != "no" && n.Degraded != "" {

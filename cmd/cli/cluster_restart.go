@@ -96,6 +96,14 @@ func (r *rollingRestart) choose(names []string) error {
 		}
 		slices.Sort(r.addrs)
 	}
+
+	// The keys of an unsharded cluster then move only once, and to a node that has restarted already.
+	for _, m := range r.members {
+		if at := slices.Index(r.addrs, m.Addr); (at >= 0) && (m.Role == controlapi.RolePrimary) {
+			r.addrs = append(slices.Delete(r.addrs, at, at+1), m.Addr)
+		}
+	}
+
 	return nil
 }
 

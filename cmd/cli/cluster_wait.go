@@ -28,7 +28,9 @@ type waitGoal struct {
 // missing says what a status lacks after some time of waiting; "" if nothing.
 func (g *waitGoal) missing(s *controlapi.Status, waited time.Duration) string {
 	switch {
-	case s.Owners < g.nodes:
+	case (s.Primary != "") && (1+s.Standbys < g.nodes):
+		return fmt.Sprintf("%d of %d nodes have joined", 1+s.Standbys, g.nodes)
+	case (s.Primary == "") && (s.Owners < g.nodes):
 		return fmt.Sprintf("%d of %d nodes own slots", s.Owners, g.nodes)
 	case s.State != controlapi.StateOK && (g.healthy || g.replicated || g.verified || g.nodes == 0):
 		return s.State + ": " + strings.Join(s.Problems, "; ")

@@ -39,7 +39,7 @@ func (n wiring) openHistory(faults *extension.Reporter) service.Service {
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
 		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
 		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login, OwnCode: faults.Faults,
-		Waiting: h.waiting})
+		Waiting: h.waiting, Unsharded: n.o.Unsharded()})
 
 	return h
 }

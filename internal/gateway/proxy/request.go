@@ -22,7 +22,8 @@ const (
 	errOddMSet   = "ERR wrong number of arguments for 'mset' command"
 
 	errCrossSlotScript = errCrossSlot + "; a script runs on one node, so put a {hash tag} into the prefix of the keys that it uses; " +
-		"see docs/develop/frameworks.md#scripts-across-keys"
+		"see docs/develop/frameworks.md#scripts-across-keys; " + orUnsharded
+	orUnsharded = "in an unsharded cluster any keys go together: docs/start/replace-sentinel.md"
 )
 
 // request is a command from its arrival to its reply.

@@ -26,7 +26,7 @@ const (
 
 const errCrossSlotExec = errCrossSlot + "; the proxy splits no transaction after WATCH, and by default only one that has nothing but reads, " +
 	"or nothing but unconditional writes, deletes and expiries; " +
-	"set split-transactions to all (then a transaction is atomic only per slot, and a retry may count twice), or give the keys one {hash tag}"
+	"set split-transactions to all (then a transaction is atomic only per slot, and a retry may count twice), or give the keys one {hash tag}; " + orUnsharded
 
 func (p *Proxy) splitting() Splitting { return p.splitMode.Load().(Splitting) }
 

@@ -83,6 +83,13 @@ func (s *Service) nodesOf(state State, answers []peer.Result[controlapi.Figures]
 		if fair := ring.Slots * m.PresentWeight(); fair > 0 {
 			e.Share = float64(e.Slots) * total / fair
 		}
+		if v.Unsharded() {
+			e.Role = controlapi.RoleReplica
+			if e.Slots > 0 {
+				e.Role = controlapi.RolePrimary
+				e.Share = 1 // all slots are its fair share
+			}
+		}
 		e.Figures = reply.Answer
 		e.Answers = reply.Err == nil
 		nodes = append(nodes, e)

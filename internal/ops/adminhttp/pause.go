@@ -79,7 +79,8 @@ func (p *rolloutPause) check(src Source, wanted pace, now time.Time) error {
 		p.refilled = now
 	}
 	// In a new cluster, or in one whose other nodes have gone, nobody else may be ready for clients.
-	if node.Handoff.TransferredKeys == 0 || node.Cluster.Members < 2 {
+	gotKeys := (node.Handoff.TransferredKeys > 0) || (node.Server.Unsharded && (node.Replication.Stored > 0))
+	if !gotKeys || node.Cluster.Members < 2 {
 		p.waived = true
 	}
 	// Nor after a stop of all. The node that a rollout has just replaced is never the one that has run longest.

@@ -39,6 +39,7 @@ type Options struct {
 	ReplicaMemory     float64 // see diagnose.Status
 	AfterCrash        string
 	TLS, Single       bool
+	Unsharded         bool
 	NoSystemd         bool         // as in diagnose.State
 	Now               func() int64 // Unix ms
 	SparedBound       func() int64 // see diagnose.Status; may be nil

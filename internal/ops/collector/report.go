@@ -176,7 +176,7 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 			m.Health, m.Symptom = diagnose.Silent, p.symptom
 		}
 	}
-	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single,
+	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single, Unsharded: s.o.Unsharded,
 		NoSystemd: s.o.NoSystemd, Members: members}
 	if (s.o.ExpectedMembers != nil) && !past {
 		state.Expected.Members, state.Expected.SinceMS = s.o.ExpectedMembers()

@@ -102,6 +102,9 @@ func (s *draft) capacity() Capacity {
 		}
 	}
 	c.OneMore = say("One more node would take {0} of the keys and bring memory use down to {1}.", "增加一个节点将分担 {0} 的键，内存使用率降至 {1}。", percent(1-part), percent(used*part))
+	if s.unsharded {
+		c.OneMore = say("One more node would only hold another replica. Raise max-memory, or shard the cluster.", "增加节点只会多一个副本。请调高 max-memory，或改为分片集群。")
+	}
 	switch days := first.daysLeft(1); days {
 	case maxDays:
 		c.Text = say("{0} of the memory is used, with no steady growth so far.", "内存已用 {0}，目前没有持续增长。", percent(used))
@@ -111,6 +114,9 @@ func (s *draft) capacity() Capacity {
 	default:
 		c.Addr, c.Days = first.Addr, days
 		c.Text = say("At this rate {0} is full in about {1}.", "按当前增速，{0} 约 {1}后写满。", c.Addr, duration(int64(days*history.Day)))
+		if s.unsharded {
+			break
+		}
 		c.OneMore = say("{0} Memory would then last about {1}.", "{0}届时约 {1}后写满。", c.OneMore, duration(int64(first.daysLeft(part)*history.Day)))
 	}
 	return c

@@ -27,6 +27,7 @@ type State struct {
 	Past          bool
 	Replicas      int
 	TLS, Single   bool
+	Unsharded     bool
 	// NoSystemd says that this node is no service of systemd. The others are taken to be started alike.
 	NoSystemd bool
 	Expected  Expected
@@ -43,6 +44,7 @@ type draft struct {
 	a           *Analysis
 	replicas    int
 	tls, single bool
+	unsharded   bool
 	noSystemd   bool
 	expected    Expected
 	events      []*sighting
@@ -71,6 +73,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s := &draft{a: a, replicas: st.Replicas, tls: st.TLS, single: st.Single, events: a.credible(), ClusterReport: &ClusterReport{Cluster: st.Cluster, AtMS: st.AtMS,
 		Past: st.Past, EveryMS: st.EveryMS, Changes: []change{}, Timeline: []Moment{}}}
 	s.noSystemd = st.NoSystemd
+	s.unsharded = st.Unsharded
 	s.expected = st.Expected
 	s.findMembers(st.Members)
 	s.readStatus()
@@ -151,6 +154,9 @@ func (s *draft) findMembers(today []Member) {
 		s.live, s.ClockMS = append(s.live, m), max(s.ClockMS, m.clock.Error)
 		for i := history.Commands; i < history.NumSeries; i++ {
 			v := int64(math.Round(m.last.Value(i)))
+			if s.isReplica(m) && ((i == history.Memory) || (i == history.MemoryLimit)) { // it is no further room for keys
+				continue
+			}
 			if worstCounts(i) {
 				sum.V[i] = max(sum.V[i], v)
 			} else if i != history.MachineFree && i != history.MachineMemory {
@@ -160,6 +166,9 @@ func (s *draft) findMembers(today []Member) {
 	}
 	s.Total = figuresOf(&sum)
 }
+
+// isReplica tells whether a member of an unsharded cluster has no keys of its own.
+func (s *draft) isReplica(m *member) bool { return s.unsharded && (m.Figures.Slots == 0) }
 
 // readStatus takes in what the members say of themselves.
 func (s *draft) readStatus() {

@@ -311,9 +311,11 @@ func traffic(s *stats.Node) []Field {
 func replication(s *stats.Node) []Field {
 	r := &s.Replication
 	each, all := targets(r.Targets)
+	role, replicas, peers := roleOf(s)
+	each = append(each, peers...)
 	return append([]Field{
-		field("role", "master"),
-		field("connected_slaves", 0).exporter("redis_connected_slaves"),
+		field("role", role),
+		field("connected_slaves", replicas).exporter("redis_connected_slaves"),
 		field("master_failover_state", "no-failover"),
 		field("master_replid", s.Server.ID),
 		field("master_replid2", strings.Repeat("0", 40)),

@@ -36,6 +36,22 @@ func (u ClassUse) completed() ClassUse {
 	return u
 }
 
+// ofRole leaves out the quotas that a member of an unsharded cluster has no use for at present.
+func (u ClassUse) ofRole(role string) ClassUse {
+	switch role {
+	case RolePrimary:
+		u.ReplicaQuota = 0
+		u.UsualReplicaQuota = 0
+		u.MostReplicaQuota = 0
+	case RoleReplica:
+		u.Quota = 0
+		u.UsualQuota = 0
+		u.MostQuota = 0
+	}
+
+	return u
+}
+
 // Class is a key class in the whole cluster. Each member has its own quotas, so the sums can look
 // well while one of them evicts.
 type Class struct {
@@ -73,11 +89,12 @@ func ClassesOf(nodes []Node) (all Classes) {
 				at = len(all.Classes)
 				all.Classes = append(all.Classes, Class{Use: ClassUse{Name: use.Name}})
 			}
-			all.Classes[at].add(n.Addr, use.completed())
+			all.Classes[at].add(n.Addr, use.completed().ofRole(n.Role))
 		}
 	}
 
-	if RestartObstacle(nodes) == "" {
+	unsharded := (len(nodes) > 0) && (nodes[0].Role != "") // no member gains keys from an absent one
+	if !unsharded && (RestartObstacle(nodes) == "") {
 		for i := range all.Classes {
 			c := &all.Classes[i]
 			c.WithoutOne = sharesOf(nodes, c.Use.Name).withoutAny()

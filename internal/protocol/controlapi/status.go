@@ -36,6 +36,11 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 		if e.Slots > 0 {
 			s.Owners++
 		}
+		if e.Role == RolePrimary {
+			s.Primary = e.Addr
+		} else if (e.Role == RoleReplica) && (e.State == topology.Active.String()) {
+			s.Standbys++
+		}
 		if e.Health != "alive" {
 			s.Suspect++
 			problem("%s is %s", e.Addr, e.Health)
@@ -56,6 +61,10 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 				e.Addr, f.UnsteadyMS/1000)
 		}
 		addFigures(s, f)
+		if e.Role != RoleReplica { // its memory is no further room for keys
+			s.Bytes += f.Bytes
+			s.MemoryLimit += f.MemoryLimit
+		}
 		for _, addr := range f.Unreached {
 			if slices.ContainsFunc(nodes, func(o Node) bool { return o.Addr == addr && o.Answers }) {
 				problem("%s cannot reach %s", e.Addr, addr)
@@ -120,8 +129,6 @@ func addFigures(s *Status, f *Figures) {
 	s.Keys += f.Keys
 	s.Withheld.Add(f.Withheld)
 	s.Copies.Add(f.Copies)
-	s.Bytes += f.Bytes
-	s.MemoryLimit += f.MemoryLimit
 	s.CommandsPerSecond += f.CommandsPerSecond
 	s.HitsPerSecond += f.HitsPerSecond
 	s.MissesPerSecond += f.MissesPerSecond

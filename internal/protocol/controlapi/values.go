@@ -38,6 +38,10 @@ type Status struct {
 	View     string   `json:"view"`     // hash, 16 hex digits
 	Epoch    int64    `json:"epoch"`
 
+	// Both are zero unless the cluster is unsharded. There Bytes, MemoryLimit and the classes' sums are the primary's.
+	Primary  string `json:"primary"`  // the address of the member that has the keys
+	Standbys int    `json:"standbys"` // the other members that have joined
+
 	Members     int `json:"members"` // in any state, itself included
 	Owners      int `json:"owners"`  // of slots
 	Joining     int `json:"joining"` // or warming
@@ -123,12 +127,19 @@ type Finding struct {
 	Title string `json:"title"`
 }
 
+// The roles of the members of an unsharded cluster.
+const (
+	RolePrimary = "primary"
+	RoleReplica = "replica"
+)
+
 // Node is one member.
 type Node struct {
 	ID       string  `json:"id"`
 	Addr     string  `json:"addr"`
 	Zone     string  `json:"zone"`
 	Self     bool    `json:"self"`     // it is the one that was asked
+	Role     string  `json:"role"`     // in an unsharded cluster, RolePrimary or RoleReplica; else ""
 	State    string  `json:"state"`    // joining, warming, active, draining
 	Health   string  `json:"health"`   // alive, degraded, suspect, dead
 	Degraded string  `json:"degraded"` // in whose eyes: no, self, requests, both

@@ -37,7 +37,7 @@ func TestClassesAsPeopleWriteThem(t *testing.T) {
 
 func TestDefaultQuotasFitTheShareOfReplicas(t *testing.T) {
 	classes := make([]Class, 2)
-	for _, room := range []Room{{1e9, 0.25, 1, 0}, {1e9, 0.25, 2, 0}, {1e9, 0.01, 1, 0}, {1e9, 0.75, 1, 0}} {
+	for _, room := range []Room{{1e9, 0.25, 1, 0, false}, {1e9, 0.25, 2, 0, false}, {1e9, 0.01, 1, 0, false}, {1e9, 0.75, 1, 0, false}} {
 		own := room.Quota(classes, 0, false)
 		copies := room.Quota(classes, 0, true)
 		if own == 0 || copies < own*int64(room.Replicas) || 2*copies > room.ForReplicas() {
@@ -53,7 +53,7 @@ func FuzzParseAll(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, text string) {
 		classes, err := ParseAll(strings.Split(text, ";"))
-		room := Room{1 << 30, 0.25, 1, 0}
+		room := Room{1 << 30, 0.25, 1, 0, false}
 		for i := 0; err == nil && i < len(classes); i++ {
 			if quota := room.Quota(classes, i, false); quota < 0 || quota > room.ForKeys() {
 				t.Errorf("a quota of %d", quota)

@@ -2,6 +2,8 @@ package keyclass
 
 const (
 	defaultPercent = 15
+	// unshardedPercent takes its place where one node has all keys. It holds those of three sharded nodes.
+	unshardedPercent = 3 * defaultPercent
 	// defaultOfReplicas is how much of the replicas' share a default quota fills at most. The rest is for
 	// holders that get more than the average, and for hot rows.
 	defaultOfReplicas = 0.6
@@ -37,10 +39,16 @@ type Room struct {
 	ReplicaShare float64 // of Memory; 0 if a full node keeps no replicas
 	Replicas     int     // of each key; at least 1 with a share
 	Buffers      int64   // what the process takes from Memory at present, if the policy evicts for that
+	// Unsharded says that the node has either all keys or only their replicas, so those need no share of their own.
+	Unsharded bool
 }
 
 // ForKeys returns how many bytes of its own keys the node can promise to all classes.
 func (r Room) ForKeys() int64 {
+	if r.Unsharded {
+		r.ReplicaShare = 0
+	}
+
 	return int64(float64(r.Memory) * min(MaxPercent/100.0, (1-r.ReplicaShare)*mostOfKeys))
 }
 
@@ -66,7 +74,7 @@ func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas boo
 	most := float64(left.ForKeys())
 	mostGrown := most
 	times := 1.0
-	if replicas {
+	if replicas && !r.Unsharded {
 		most = r.forReplicasWithin(usable, wished, mostOfReplicas)
 		mostGrown = r.forReplicasWithin(usable, wished, grownOfReplicas)
 		times = float64(r.Replicas) * unevenReplicas
@@ -93,7 +101,9 @@ func (r Room) forReplicasWithin(usable int64, wished, part float64) float64 {
 // Wishes returns the bytes that each class asks for, and their sum.
 func (r Room) Wishes(classes []Class) (each [MaxClasses]int64, sum int64) {
 	shared := defaultPercent / 100.0
-	if r.ReplicaShare > 0 {
+	if r.Unsharded {
+		shared = unshardedPercent / 100.0
+	} else if r.ReplicaShare > 0 {
 		shared = min(shared, defaultOfReplicas*r.ReplicaShare/float64(r.Replicas))
 	}
 

@@ -40,6 +40,11 @@ func spotCheck(ctx context.Context, r *respclient.Router) bool {
 	return err == nil
 }
 
+// membersOf counts the replicas of an unsharded cluster as owners: the loss of its only owner is a failover, and no outage.
+func membersOf(r *respclient.Router) []string {
+	return slices.Sorted(slices.Values(r.Table().Members()))
+}
+
 // signs is what an examination has seen of one owner.
 type signs struct{ answered, refused atomic.Bool }
 
@@ -50,7 +55,7 @@ func examine(ctx context.Context, r *respclient.Router) error {
 	defer wg.Wait() // the probes end with ctx
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	began, owners, news := time.Now(), r.Nodes(), await.NewSignal()
+	began, owners, news := time.Now(), membersOf(r), await.NewSignal()
 	seen := make([]signs, len(owners))
 	knock := func(i int) {
 		answered, refused := r.Knock(ctx, owners[i])
@@ -81,7 +86,7 @@ func examine(ctx context.Context, r *respclient.Router) error {
 			silent = append(silent, i)
 		}
 		switch {
-		case 2*len(silent) <= len(owners) || !slices.Equal(owners, r.Nodes()):
+		case 2*len(silent) <= len(owners) || !slices.Equal(owners, membersOf(r)):
 			return nil
 		case refused == len(owners):
 			return fmt.Errorf("%w: all %d owners refuse connections", errs.ErrUnavailable, refused)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
@@ -272,6 +273,7 @@ func (e *Engine) quota(t *promises, class int, copies bool) int64 {
 // grownQuota returns the quota that a key class would have with a growth.
 func (e *Engine) grownQuota(t *promises, class int, copies bool, growth float64) int64 {
 	room := keyclass.Room{Memory: min(e.limit.Load(), e.arena.Reach()), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
+	room.Unsharded = e.Sharding == ring.Unsharded
 	if copies {
 		room.Buffers = e.evictedForOutside()
 	}

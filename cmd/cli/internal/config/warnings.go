@@ -124,7 +124,7 @@ func keyClassWarnings(v setting.Values) (out []string) {
 		return nil
 	}
 
-	room := keyclass.Room{Memory: v.MaxMemory, Replicas: v.Replicas}
+	room := keyclass.Room{Memory: v.MaxMemory, Replicas: v.Replicas, Unsharded: v.Unsharded()}
 	if v.Replicas > 0 && v.KeepsCopies() {
 		room.ReplicaShare = v.ReplicaMemory
 	} else if v.Replicas > 0 {
