@@ -124,7 +124,7 @@ func (b *Barrier) limitToStep(owned *Set) {
 	// A starved node begins further Rechecks during its steps. A stand-in's READY for a waiting slot would pass for an
 	// objection, and the return would begin anew each time. So such a Recheck asks only for the slots that have returned.
 	returned := owned.Without(b.gained)
-	if b.rechecking && !b.suspended && !returned.Empty() && !b.gained.Empty() {
+	if b.rechecking && !b.suspended && !returned.Empty() && !b.gained.Empty() && (len(b.unasked) > 0) {
 		b.confirming = true
 		b.later = b.gained
 		b.gained = Set{}
@@ -154,14 +154,15 @@ func (b *Barrier) nextStep(held time.Duration) []Ask {
 		return nil
 	}
 
-	if b.confirming {
-		if len(b.pending) > 0 {
-			return nil
-		}
-
+	if b.confirming && (len(b.pending) > 0) {
+		return nil
+	}
+	if b.rechecking && !b.suspended {
 		// Nobody else has served what has returned, so the node goes on from where the first objection left it.
 		b.suspended = true
 		b.objected = b.now()
+	}
+	if b.confirming {
 		return b.askAnew()
 	}
 

@@ -103,3 +103,21 @@ func TestNodeThatIsReplacedAgainBetweenStepsStopsServing(t *testing.T) {
 		}
 	})
 }
+
+// The stand-in has given the first step up before the standstill, so that step opens with no objection at all.
+func TestReturnGoesOnAfterAStandstillAtAnyMomentOfItsFirstSteps(t *testing.T) {
+	for after := time.Duration(0); after < 5*time.Second; after += 100 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			r := beginSlowReturn(t, 3*stepSlots)
+			defer r.close()
+
+			time.Sleep(after)
+			r.runners[1].Recheck(3 * time.Second)
+			time.Sleep(time.Minute)
+
+			if got := r.returned(); got != r.slots {
+				t.Errorf("a standstill after %v: want all %d slots back; %d are", after, r.slots, got)
+			}
+		})
+	}
+}
