@@ -11,6 +11,11 @@ const (
 	// slot with more gives its copies up.
 	maxLaggingKeys  = 1024
 	maxLaggingBytes = 16 << 10
+
+	// All writes may go to one large slot, whose copies take long to send again. So both bounds are
+	// multiplied by the number of largeSlots in the largest one, up to mostLaggingFactor.
+	largeSlot         = 4 * maxLaggingKeys
+	mostLaggingFactor = 128
 )
 
 // FinalSync implements handoff.Syncer: it puts all changes into the queue, of which those that
@@ -23,14 +28,17 @@ func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.S
 	if t == nil || s.closed || s.feeds.Load() == nil {
 		return exact, nil
 	}
+	var largest int64
+	slots.Each(func(slot uint16) { largest = max(largest, s.eng.SlotStats(slot).Keys) })
+
 	s.drainAll()
 	t.kick.Notify()
-	return t.finalSync(slots)
+	return t.finalSync(slots, int(min(max(largest/largeSlot, 1), mostLaggingFactor)))
 }
 
 // finalSync ends the copies of slots without a word to the receiver, which decides what
 // becomes of them.
-func (t *target) finalSync(slots *handoff.Set) (exact handoff.Set, lagging []handoff.SlotKey) {
+func (t *target) finalSync(slots *handoff.Set, factor int) (exact handoff.Set, lagging []handoff.SlotKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	exact = t.slots[copyFills].And(*slots).Without(t.overflow.pendingSlots())
@@ -38,7 +46,7 @@ func (t *target) finalSync(slots *handoff.Set) (exact handoff.Set, lagging []han
 	for c := range t.queue.from(t.queue.acked) {
 		switch {
 		case !exact.Has(c.slot), c.kind == recordRank:
-		case c.kind != recordSet, len(lagging) >= maxLaggingKeys, bytes+len(c.key) > maxLaggingBytes:
+		case c.kind != recordSet, len(lagging) >= factor*maxLaggingKeys, bytes+len(c.key) > factor*maxLaggingBytes:
 			exact.Remove(c.slot)
 		default:
 			lagging = append(lagging, handoff.SlotKey{Slot: c.slot, Key: slices.Clone(c.key)})

@@ -124,3 +124,32 @@ func TestFinalSyncTellsWhatIsBehind(t *testing.T) {
 		})
 	}
 }
+
+func TestLargeSlotKeepsItsCopiesAlthoughThousandsOfKeysLag(t *testing.T) {
+	const slot, lag = 5, 3 * maxLaggingKeys
+
+	synctest.Test(t, func(t *testing.T) {
+		m := newMoveTest(t, 1, StreamOptions{})
+		defer m.close()
+		for i := range 4 * largeSlot {
+			m.write(slot, fmt.Sprint("n", i), "1")
+		}
+		m.copy()
+		time.Sleep(time.Second)
+
+		m.setFault(func(*Batch) (error, error) { return errors.New("away"), nil })
+		for i := range lag {
+			m.write(slot, fmt.Sprint("n", i), "2")
+			if i%100 == 0 {
+				time.Sleep(time.Millisecond)
+			}
+		}
+
+		var slots handoff.Set
+		slots.Add(slot)
+		exact, lagging := m.streams.FinalSync(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots)
+		if !exact.Has(slot) || len(lagging) != lag {
+			t.Errorf("in sync: %v, but for %d keys; want it in sync but for %d", exact.Has(slot), len(lagging), lag)
+		}
+	})
+}
