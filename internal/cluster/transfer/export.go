@@ -28,7 +28,7 @@ import (
 //	    for each slot that fits: [slot, keys left or -1 if not exported, key, value, TTL ...].
 //	    The keys are removed here; the same number gets the same reply again.
 //	RC.HAVE <slot> <boot> <ask> <key> ...    the importer has these keys already
-//	RC.KEYS <slot> <boot> <ask>              the names of the keys that are still to come
+//	RC.KEYS <slot> <boot> <ask>              the names of the keys that are still to come; with a <position>: pages.go
 //	RC.TAKEN <boot> <ranges> [<ranges>]      the importer is done with these slots; in the
 //	    second ones it had no room for some entries that were lent (lend.go)
 //	RC.HEAT <command> <argument> ...

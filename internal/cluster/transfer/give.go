@@ -235,7 +235,7 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 	passes := &p.out.passes
 	p.visitor.Hotter = !p.keeps
-	if p.lends() && p.leastWorth > engine.WorthOfOneRead {
+	if (p.lends() && p.leastWorth > engine.WorthOfOneRead) || p.out.selected.Load().isSparse() {
 		passes.Merge()
 	}
 

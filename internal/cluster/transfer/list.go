@@ -20,6 +20,27 @@ var errNotListed = errors.New("the keys of the slot cannot be listed now")
 // owners. It looks in the direction in which they travel, so none slips through. It fails if a
 // previous owner does not tell, or if there are too many.
 func (t *Transfer) List(ctx context.Context, slot uint16) (keys []string, err error) {
+	if t.Keys(slot) > maxListed/int64(resp.BulkOverhead) { // callers ask again and again, so it is worth knowing at once
+		return nil, errNotListed
+	}
+
+	keys, err = t.Coming(ctx, slot)
+	if err != nil {
+		return nil, err
+	}
+	size := 0
+	for at, done := uint64(0), false; !done; {
+		at, done = t.eng.SlotKeys(slot, at, maxTake, func(key []byte) { keys, size = append(keys, string(key)), size+len(key)+resp.BulkOverhead })
+		if size > maxListed {
+			return nil, errNotListed
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
+}
+
+// Coming is the part of List that is still at previous owners. Whoever lists the rest must do so afterwards.
+func (t *Transfer) Coming(ctx context.Context, slot uint16) (keys []string, _ error) {
 	for _, w := range t.imports(slot) {
 		got, _, err := w.callForEntries(ctx, "RC.KEYS", nil)
 		if err != nil && !errors.Is(err, errNotExported) || !w.awaitBatch(ctx) {
@@ -35,15 +56,7 @@ func (t *Transfer) List(ctx context.Context, slot uint16) (keys []string, err er
 			tx.Unlock()
 		}
 	}
-	size := 0
-	for at, done := uint64(0), false; !done; {
-		at, done = t.eng.SlotKeys(slot, at, maxTake, func(key []byte) { keys, size = append(keys, string(key)), size+len(key)+resp.BulkOverhead })
-		if size > maxListed {
-			return nil, errNotListed
-		}
-	}
-	slices.Sort(keys)
-	return slices.Compact(keys), nil
+	return keys, nil
 }
 
 // serveList answers RC.KEYS.
@@ -57,6 +70,10 @@ func (t *Transfer) serveList(by handoff.Peer, f form, args [][]byte, w *resp.Wri
 		w.Error(replycode.NotExported)
 		return nil
 	}
+	if len(args) > 4 {
+		return t.servePage(uint16(slot), args[4:], w)
+	}
+
 	ctx, cancel := context.WithTimeout(t.ctx, ListTimeout)
 	defer cancel()
 	keys, err := t.List(ctx, uint16(slot))

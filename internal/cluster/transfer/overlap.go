@@ -24,6 +24,7 @@ import (
 // Fingerprints are sorted, and heats are uvarints. RC.BATCH then leaves the named entries out.
 // If the call is lost, they travel in vain. A giver without feature.Overlaps is told by RC.HAVE.
 // In place of the 0, a full taker of 31a23990 may ask for marked entries only. It is sent all, and refuses the others.
+// With a 2 there, the list has sums, and the reply is empty: sums.go.
 
 const (
 	// A key is lost if another of its slot is named with its fingerprint. With the engine's four bytes, that
@@ -35,7 +36,7 @@ const (
 	namesBytes  = 16 << 10
 )
 
-var errOverlap = errors.New("RC.OVERLAP needs for each slot an Ask, what is wanted, and up to 65536 fingerprints of six bytes")
+var errOverlap = errors.New("RC.OVERLAP needs for each slot an Ask, what is wanted, and up to 65536 fingerprints or 262144 sums of six bytes")
 
 func fingerprintOf(name []byte) uint64 { return xxh3.Hash(name) >> 16 }
 
@@ -66,8 +67,18 @@ func (s *source) tellOverlaps() (keys int64, more bool) {
 	args := make([][]byte, 0, overlapFields*len(work))
 	named := make([][]namedKey, len(work))
 	for i, w := range work {
+		if s.wantsSums(w.slot) {
+			groups := int(min(2*max(t.Keys(w.slot), maxHave), maxGroups))
+			args = w.appendOverlap(args, bySums, t.sumKeys(w.slot, groups))
+			continue
+		}
+
 		named[i] = t.nameKeys(w.slot, &names)
-		args = w.appendOverlap(args, named[i])
+		fingerprints := make([]uint64, len(named[i]))
+		for n, k := range named[i] {
+			fingerprints[n] = k.fingerprint
+		}
+		args = w.appendOverlap(args, 0, fingerprints)
 	}
 
 	ctx, cancel := context.WithTimeout(t.ctx, batchTimeout)
@@ -109,13 +120,13 @@ func (t *Transfer) nameKeys(slot uint16, names *[]byte) (keys []namedKey) {
 	return keys
 }
 
-func (w *Window) appendOverlap(args [][]byte, keys []namedKey) [][]byte {
-	list := make([]byte, 0, len(keys)*fingerprintBytes)
-	for _, k := range keys {
-		list = binary.BigEndian.AppendUint32(list, uint32(k.fingerprint>>16))
-		list = binary.BigEndian.AppendUint16(list, uint16(k.fingerprint))
+func (w *Window) appendOverlap(args [][]byte, kind uint64, words []uint64) [][]byte {
+	list := make([]byte, 0, len(words)*fingerprintBytes)
+	for _, word := range words {
+		list = binary.BigEndian.AppendUint32(list, uint32(word>>16))
+		list = binary.BigEndian.AppendUint16(list, uint16(word))
 	}
-	for _, n := range [...]uint64{uint64(w.slot), w.From.Ask, 0} {
+	for _, n := range [...]uint64{uint64(w.slot), w.From.Ask, kind} {
 		args = append(args, strconv.AppendUint(nil, n, 10))
 	}
 
@@ -141,18 +152,27 @@ func (w *Window) takeOverlap(keys []namedKey, heats []byte) {
 type selection struct {
 	listed  []uint64 // sorted fingerprints
 	skipped bool     // they are of the entries that are not sent; whichever list is shorter is kept
+
+	groups []bool // in place of both: which groups of sums.go are sent
+	sparse bool   // they are few
 }
 
 func (s *selection) has(name []byte) bool {
 	if s == nil {
 		return true
 	}
+	if s.groups != nil {
+		return s.groups[groupOf(xxh3.Hash(name), len(s.groups))]
+	}
 	_, listed := slices.BinarySearch(s.listed, fingerprintOf(name))
 
 	return listed != s.skipped
 }
 
-func (s *selection) isEmpty() bool { return s != nil && !s.skipped && len(s.listed) == 0 }
+// isSparse tells whether finding the entries takes longer than sending them, so that their order hardly matters.
+func (s *selection) isSparse() bool { return s != nil && s.sparse }
+
+func (s *selection) isEmpty() bool { return s != nil && !s.skipped && len(s.listed)+len(s.groups) == 0 }
 
 // serveOverlap answers RC.OVERLAP.
 func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) error {
@@ -164,10 +184,15 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 	mark := len(w.Buf)
 	w.Array(len(slots) / overlapFields)
 	for fields := range slices.Chunk(slots, overlapFields) {
-		var slot, ask uint64
-		err := handoff.ParseNumbers(fields, &slot, &ask)
+		var slot, ask, kind uint64
+		err := handoff.ParseNumbers(fields, &slot, &ask, &kind)
+		most := maxHave
+		if kind == bySums {
+			most = maxGroups
+		}
+
 		list := fields[overlapFields-1]
-		if err != nil || slot >= handoff.MaxSlots || len(list)%fingerprintBytes != 0 || len(list) > maxHave*fingerprintBytes {
+		if err != nil || slot >= handoff.MaxSlots || len(list)%fingerprintBytes != 0 || len(list) > most*fingerprintBytes {
 			w.Buf = w.Buf[:mark]
 			return errOverlap
 		}
@@ -175,6 +200,12 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 		named := make([]uint64, 0, len(list)/fingerprintBytes)
 		for one := range slices.Chunk(list, fingerprintBytes) {
 			named = append(named, (uint64(binary.BigEndian.Uint32(one))<<16)|uint64(binary.BigEndian.Uint16(one[4:])))
+		}
+
+		if kind == bySums {
+			t.narrowBySums(uint16(slot), handoff.Export{Peer: by, Ask: ask}, named)
+			w.Bulk(nil)
+			continue
 		}
 
 		var reply []byte

@@ -13,7 +13,7 @@ import (
 
 // moveOnto gives the taker some of the giver's keys, and runs the whole move. It returns how many keys were sent.
 func (p *pair) moveOnto(has []string) int {
-	p.level = feature.Current
+	p.level = max(p.level, feature.Overlaps)
 	p.taker.SetServing(p.slot, true)
 	for _, key := range has {
 		if err := p.taker.eng.Set(p.slot, []byte(key), []byte("v"), 0); err != nil {
@@ -84,6 +84,8 @@ func TestKeyWasLostForSharingFourBytesOfFingerprint(t *testing.T) {
 func FuzzOverlap(f *testing.F) {
 	f.Add("9", "1", []byte("abcdefghijkl"))
 	f.Add("16384", "0", []byte("abcdef"))
+	f.Add("9", "2", []byte("abcdefghijkl"))
+	f.Add("9", "2", []byte{})
 	f.Add("9", "x", []byte("abc"))
 
 	p := newPair(f)

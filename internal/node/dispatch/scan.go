@@ -104,24 +104,46 @@ func (d *Dispatcher) scanWithSlots(r *request) {
 // the end. Without ok, keys may be missing. It passes over a slot in which db has none. With fetch, the
 // keys of db that are still at a previous owner are brought here first.
 func (d *Dispatcher) scanSlot(ctx context.Context, db dbkey.DB, slot uint16, at uint64, count int, fetch bool, emit func(key []byte)) (next uint64, ok bool) {
-	if d.importing(slot) {
-		keys, err := d.guards.Imports.List(ctx, slot)
-		if err == nil && fetch && !d.fetchListed(ctx, db, slot, keys) {
+	position := transfer.Position(at)
+	importing := d.importing(slot)
+	if importing {
+		keys, then, err := d.listImported(ctx, slot, position)
+		if err != nil || (fetch && !d.fetchListed(ctx, db, slot, keys)) {
 			return 0, false
 		}
 		for _, key := range keys {
 			emit([]byte(key))
 		}
-		return 0, err == nil && d.eng.Serving(slot)
+		if then != position || then == 0 {
+			return uint64(then), d.eng.Serving(slot)
+		}
 	}
+
 	done := d.eng.CountInSlot(db, slot) == 0
 	if !done {
-		next, done = d.eng.SlotKeys(slot, at, count, emit)
+		next, done = d.eng.SlotKeys(slot, position.Here(), count, emit)
 	}
-	if ok = d.eng.Serving(slot) && !d.importing(slot); done || !ok {
-		next = 0
+	if ok = d.eng.Serving(slot) && (importing || !d.importing(slot)); done || !ok {
+		return 0, ok
 	}
-	return next, ok
+
+	return uint64(transfer.PositionHere(next)), ok
+}
+
+// listImported returns all names of a slot that is being imported, and 0. If they are too many, it returns a page of the previous
+// owner's and the next position; or the same position, once only those on this node are left.
+func (d *Dispatcher) listImported(ctx context.Context, slot uint16, at transfer.Position) ([]string, transfer.Position, error) {
+	if !at.AtGiver() {
+		keys, err := d.guards.Imports.List(ctx, slot)
+		if err == nil {
+			return keys, 0, nil
+		}
+		if at != 0 {
+			return nil, at, nil
+		}
+	}
+
+	return d.guards.Imports.PageAtGiver(ctx, slot, at)
 }
 
 // typeOf returns the type of a key that is on this node.

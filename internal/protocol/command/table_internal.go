@@ -33,7 +33,7 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 	{ID: RCHave, Usage: "RC.HAVE slot:int boot:int ask:int key:string...", Flags: Loading | Stale,
 		Summary:    "Says which keys of a slot that was exported to the peer it has already: they are forgotten here.",
 		Complexity: linear("number of keys")},
-	{ID: RCKeys, Usage: "RC.KEYS slot:int boot:int ask:int", Flags: Loading | Stale,
+	{ID: RCKeys, Usage: "RC.KEYS slot:int boot:int ask:int [position:int]", Flags: Loading | Stale,
 		Summary: "Lists the keys of a slot that was exported to the peer.", Complexity: linear("number of keys")},
 	{ID: RCHeat, Usage: "RC.HEAT command [arg...]", Flags: Loading | Stale,
 		Summary: "Executes a command that hands keys over, and adds how much each was used.", Complexity: "that of the command"},

@@ -80,6 +80,10 @@ const (
 	FilledSlots Level = 8
 	// UnfetchedCopies adds format 10 of the inventory, by which copies outlive an owner that had not finished fetching them.
 	UnfetchedCopies = FilledSlots
+	// KeySums adds to RC.OVERLAP sums in place of the keys of a large slot.
+	KeySums = FilledSlots
+	// KeyPages adds a position to RC.KEYS.
+	KeyPages = FilledSlots
 
 	// Current is the level of this build.
 	Current = FilledSlots
