@@ -75,6 +75,10 @@ func isError(v resp.Value) bool { return v.Kind == resp.Error }
 
 // everywhere executes a command on all nodes, and combines the replies as its tips say.
 func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
+	if j.Spec.ID == command.Keys && u.shape.Load().native {
+		return u.keys(ctx, j)
+	}
+
 	nodes, replies := u.askAll(ctx, j)
 	policy := tip(j.Spec, "response_policy:")
 	if j.Spec.ID == command.RandomKey || policy == "one_succeeded" {

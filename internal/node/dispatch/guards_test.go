@@ -34,7 +34,7 @@ span                   | x        | single     | single     | single        | si
 script on a span       | x        | single     | single     | single        | single | atomic   | x       | x
 transaction on a span  | x        | single     | single     | single        | single | atomic   | x       | x
 flush                  | x        | x          | x          | writes        | x      | writes   | flushes | x
-no keys                | reads    | x          | reads      | lists         | node   | lists    | reads   | x
+no keys                | reads    | x          | reads      | lists         | x      | lists    | reads   | x
 SCAN of a proxy        | reads    | x          | reads      | lists         | x      | lists    | reads   | x
 embedded call          | x        | x          | x          | x             | x      | leases   | x       | program
 embedded Get           | reads    | x          | reads      | x             | x      | leases   | reads   | program
@@ -55,7 +55,6 @@ var exempt = map[string]string{
 	"leases":  "an embedding program loads under the leases of the SDK",
 	"flushes": "the rule is specified for deletes of keys and prefixes; after a flush it would cut the life of every value",
 	"lists":   "it names no key, so it misses none",
-	"node":    "as in Redis Cluster, it lists what this node has; a proxy's SCAN is the way to see all keys",
 	"sender":  "the sender has checked the user, and keeps the scripts of restricted users",
 	"program": "the embedding program owns the node, and is no user",
 }

@@ -105,6 +105,10 @@ func (d *Dispatcher) route(r *request) (done bool) {
 		r.w.Error(errCrossSlot)
 	case keys == exec.NoKeys && r.cmd.ID == command.Scan && wantsSlots(r.args):
 		d.scanForProxy(r)
+	case asksForSlots(r):
+		d.writeServedSlots(r.w)
+	case r.cmd.ID == command.Keys && d.guards.Imports.Open():
+		d.keysWhileImporting(r)
 	case r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB:
 		d.runFlush(r)
 	case keys == exec.NoKeys:

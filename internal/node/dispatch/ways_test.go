@@ -84,7 +84,7 @@ var ways = map[string]way{
 	"transaction on a span": {setup: setup{single: true}, through: []string{"transactSingle"}, read: queues("GET $k"), write: queues("DEL $k")},
 
 	"flush":           {through: []string{"flush"}, write: sends("FLUSHDB")},
-	"no keys":         {through: []string{"runKeyless"}, read: lists("KEYS *")},
+	"no keys":         {through: []string{"runKeyless", "keysWhileImporting"}, read: lists("KEYS *")},
 	"SCAN of a proxy": {through: []string{"scanWithSlots", "scanSlot", "typeOf", "fetchListed"}, read: scansSlot},
 
 	"embedded call":   {through: []string{"Do"}, read: calls("GET $k"), write: calls("DEL $k")},
