@@ -73,6 +73,9 @@ func TestNodeWithAHealthCheckGivesNoOldValuesOnceItsNetworkIsBack(t *testing.T) 
 				defer stop()
 
 				u.replaceZ(c.lasts)
+				for _, other := range u.others { // their dials stay silent too, or they would tell z at once
+					s.Net.LoseDials(other, "z")
+				}
 				u.plugIn()
 				pass(noticedWithin)
 

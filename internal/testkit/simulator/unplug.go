@@ -49,6 +49,12 @@ func (w *world) unplugAndRead(a Act) bool {
 	changed := w.changeAtStandIns(victim, others, keys)
 	pass(time.Until(end))
 
+	if local { // the members' dials stay silent too, or they would tell the node at once
+		for _, p := range others {
+			w.net.LoseDials(p.host, victim.host)
+		}
+	}
+
 	w.plugIn(victim, others)
 	if local {
 		noticed := time.Now().Add(noticedWithin)
