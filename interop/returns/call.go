@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -18,14 +19,17 @@ const (
 	acquire               // SET NX
 	extend                // a script that renews a lock if it has the caller's token
 	release               // a script that deletes it on the same condition
+	count                 // INCR; a counter's version is its value
 )
 
 func (v verb) String() string {
-	return [...]string{"GET", "GETEX", "PEXPIRE", "SET", "SET XX", "DEL", "SET NX", "extend", "release"}[v]
+	return [...]string{"GET", "GETEX", "PEXPIRE", "SET", "SET XX", "DEL", "SET NX", "extend", "release", "INCR"}[v]
 }
 
 // tellsValue reports whether the reply has the key's value. The others but SET only tell whether there is one.
-func (v verb) tellsValue() bool { return v == read || v == readRenew || v == extend || v == release }
+func (v verb) tellsValue() bool {
+	return v == read || v == readRenew || v == extend || v == release || v == count
+}
 
 func (v verb) renews() bool { return v == readRenew || v == renew || v == extend }
 
@@ -38,6 +42,9 @@ const (
 	none    version = 0
 	garbage version = -1 // bytes that the application has never sent for this key
 )
+
+// forEver is the deadline of a key without a TTL.
+const forEver = time.Duration(math.MaxInt64)
 
 // unknownNode stands for the machine of a call where the application cannot tell it.
 const unknownNode = -1
@@ -116,6 +123,8 @@ func (c *call) runOn(e entry) (entry, effect) {
 	switch {
 	case c.verb == write, c.verb == change && exists, c.verb == acquire && !exists:
 		return entry{c.value, until}, rewritten
+	case c.verb == count:
+		return entry{e.value + 1, forEver}, rewritten
 	case c.verb == end, c.verb == release && own:
 		return entry{}, rewritten
 	case c.verb == readRenew && exists, c.verb == renew && exists, c.verb == extend && own:
@@ -149,6 +158,8 @@ func (c *call) outcome() string {
 		return "refused"
 	case c.verb == acquire:
 		return "granted"
+	case (c.verb == count) && (c.saw != garbage):
+		return fmt.Sprint("v", c.saw+1)
 	case !c.found:
 		return "absent"
 	case c.saw == garbage:

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,12 +43,16 @@ type door struct {
 	client redis.UniversalClient
 	nodes  []string              // their addresses, by machine
 	reload func(context.Context) // if not nil, it is called after a failure
+
+	visits sync.RWMutex // each visit holds it for reading, so a writer keeps users away
 }
 
 // doors are the ways by which the application reaches the cache.
 type doors struct {
 	proxy   *door
 	cluster *door // it asks for the slot table after each failure
+
+	machines []*door // the proxy on each machine
 
 	// The sleepers are cluster clients of processes that have nothing to do while a machine is away. They still
 	// have the old slot table when it comes back, so they ask its node before that has heard from the others.
@@ -55,14 +61,7 @@ type doors struct {
 }
 
 func openDoors(proxy string, nodes []string) *doors {
-	plain := redis.NewClient(&redis.Options{
-		Addr:          proxy,
-		Password:      machines.Password,
-		MaxRetries:    -1,
-		DialerRetries: 1,
-		ReadTimeout:   proxyTimeout,
-		PoolSize:      proxyPool,
-	})
+	plain := newProxyClient(proxy, nil)
 	cluster := newClusterClient(nodes)
 
 	d := &doors{
@@ -74,6 +73,30 @@ func openDoors(proxy string, nodes []string) *doors {
 	}
 
 	return d
+}
+
+// dialer is go-redis's.
+type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// openMachine adds the door to the proxy of the next machine, which dial reaches.
+func (d *doors) openMachine(dial dialer) *door {
+	name := fmt.Sprint("proxy ", len(d.machines)+1)
+	entrance := &door{name: name, client: newProxyClient(machines.ProxyAddr, dial), nodes: d.proxy.nodes}
+	d.machines = append(d.machines, entrance)
+
+	return entrance
+}
+
+func newProxyClient(addr string, dial dialer) *redis.Client {
+	return redis.NewClient(&redis.Options{
+		Addr:          addr,
+		Dialer:        dial,
+		Password:      machines.Password,
+		MaxRetries:    -1,
+		DialerRetries: 1,
+		ReadTimeout:   proxyTimeout,
+		PoolSize:      proxyPool,
+	})
 }
 
 func newClusterClient(nodes []string) *redis.ClusterClient {
@@ -96,10 +119,20 @@ func newClusterClient(nodes []string) *redis.ClusterClient {
 	return client
 }
 
-// draw picks the door of one visit.
+// enter picks the door of one visit. The visitor leaves it by visits.RUnlock.
+func (d *doors) enter(random *rand.Rand) *door {
+	for {
+		if one := d.draw(random); one.visits.TryRLock() {
+			return one
+		}
+	}
+}
+
 func (d *doors) draw(random *rand.Rand) *door {
 	switch n := random.IntN(10); {
-	case n < 4:
+	case n < 3:
+		return d.machines[random.IntN(len(d.machines))]
+	case n < 5:
 		return d.proxy
 	case n < 8 || d.asleep.Load():
 		return d.cluster
@@ -109,7 +142,7 @@ func (d *doors) draw(random *rand.Rand) *door {
 }
 
 func (d *doors) close() {
-	for _, one := range slices.Concat([]*door{d.proxy, d.cluster}, d.sleepers) {
+	for _, one := range slices.Concat([]*door{d.proxy, d.cluster}, d.machines, d.sleepers) {
 		_ = one.client.Close()
 	}
 }
@@ -173,9 +206,15 @@ func (d *door) send(ctx context.Context, key string, c *call) {
 
 // words returns the command of a call.
 func words(key string, c *call) []any {
+	if command := hashWords(key, c); command != nil {
+		return command
+	}
+
 	ttl := c.ttl.Milliseconds()
 
 	switch c.verb {
+	case count:
+		return []any{"incr", key}
 	case read:
 		return []any{"get", key}
 	case readRenew:
@@ -199,6 +238,16 @@ func words(key string, c *call) []any {
 
 // readReply notes what a reply says about the key as it was before the call.
 func readReply(key string, c *call, reply any) {
+	if fields, isHash := reply.([]any); isHash {
+		reply = joinFields(key, fields)
+	}
+	if sum, isNumber := reply.(int64); isNumber && (c.verb == count) {
+		reply = nil
+		if sum != 1 {
+			reply = sum - 1
+		}
+	}
+
 	switch {
 	case c.verb == acquire:
 		c.found = reply == nil
@@ -222,7 +271,8 @@ func encode(key string, v version) string {
 func decode(key, value string) version {
 	number, _, _ := strings.Cut(value, " ")
 	n, err := strconv.ParseInt(number, 10, 32)
-	if err != nil || n < 1 || value != encode(key, version(n)) {
+	whole := (value == number) && strings.HasPrefix(key, counterPrefix)
+	if err != nil || n < 1 || (!whole && (value != encode(key, version(n)))) {
 		return garbage
 	}
 

@@ -116,3 +116,29 @@ func TestOnlyAKeysOwnWholeValueIsRecognized(t *testing.T) {
 		}
 	}
 }
+
+func TestRepliesOfHashesAndCountersAreReadAsVersions(t *testing.T) {
+	const hash, counter = hashPrefix + "1", counterPrefix + "1"
+
+	for _, c := range []struct {
+		key   string
+		verb  verb
+		reply any
+		want  version
+	}{
+		{hash, read, []any{hash, encode(hash, 3)}, 3},
+		{hash, read, []any{nil, nil}, none},
+		{hash, read, []any{nil, encode(hash, 3)}, garbage},
+		{hash, read, []any{hash, nil}, garbage},
+		{counter, read, "7", 7},
+		{counter, count, int64(7), 6},
+		{counter, count, int64(1), none},
+		{"sess:1", read, "7", garbage},
+	} {
+		got := &call{verb: c.verb}
+		readReply(c.key, got, c.reply)
+		if (got.saw != c.want) || (got.found != (c.want != none)) {
+			t.Errorf("%v of %s with the reply %v is read as version %d, want %d", c.verb, c.key, c.reply, got.saw, c.want)
+		}
+	}
+}

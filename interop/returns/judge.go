@@ -60,6 +60,9 @@ func (j *judge) step(c *call, f *fault) verdict {
 	if c.verb.stores() {
 		j.newest = max(j.newest, c.value)
 	}
+	if c.verb == count {
+		j.newest++
+	}
 	if c.failure != "" {
 		j.noteFailure(c, f)
 		return verdict{}
@@ -253,6 +256,8 @@ func (j *judge) remember(c *call) {
 	switch {
 	case c.verb == write, c.verb == change && c.found, c.verb == acquire && !c.found:
 		j.known = c.value
+	case c.verb == count:
+		j.known = c.saw + 1
 	case c.verb == end, c.verb == release && c.saw == c.value:
 		j.deleted = j.newest
 	default:

@@ -36,7 +36,7 @@ func testFault() *fault {
 // It takes a millisecond and goes to machine 0, unless it has "failed-elsewhere".
 func parseHistory(t *testing.T, text string) (calls []*call) {
 	t.Helper()
-	verbs := []string{"read", "getex", "renew", "write", "change", "end", "acquire", "extend", "release"}
+	verbs := []string{"read", "getex", "renew", "write", "change", "end", "acquire", "extend", "release", "count"}
 
 	value := func(word string) version {
 		n, err := strconv.Atoi(strings.TrimPrefix(word, "v"))
@@ -145,6 +145,19 @@ func TestJudgeNoticesEachHarm(t *testing.T) {
 		{"a value from the future", "1 write v1 ok; 2 read v2", "2: invented value"},
 		{"torn bytes", "1 write v1 ok; 2 read v-1", "2: invented value"},
 		{"each harm once", "1 write v1 ok; 121 read absent; 122 read absent; 123 write v2 ok; 124 read absent", "121: lost, 124: lost"},
+	})
+}
+
+// The outcome of a count is the value before it.
+func TestACounterLosesNoStep(t *testing.T) {
+	runTrials(t, testFault(), []trial{
+		{"it counts", "1 count absent; 2 count v1; 121 read v2", ""},
+		{"it begins anew", "1 count absent; 2 count v1; 121 count absent", "121: lost"},
+		{"it goes back", "1 count absent; 107 count v1; 121 read v1", "121: old value"},
+		{"a step runs twice", "1 count absent; 2 count v1; 3 read v3", "3: invented value"},
+		{"a failed step has run", "1 count absent; 2 count failed; 3 count v2", "3: failed call"},
+		{"but not twice", "1 count absent; 2 count failed; 3 read v3", "3: invented value"},
+		{"the last second", "1 count absent; 99.5 count v1; 107 read v1", "107: last second"},
 	})
 }
 

@@ -1,6 +1,6 @@
-// Command returns is the drill of a machine that fails and comes back. Three full nodes and a proxy run from the
-// production files, while users renew sessions and locks. A seed draws one fault after another, and a judge that
-// knows only what the application knows looks for lost keys, old values, undone deletes and second holders.
+// Command returns is the drill of a machine that fails and comes back. Full nodes and their proxies run from the
+// production files, while users renew sessions and locks. A seed draws one fault after another, half of them in a move, and a
+// judge that knows only what the application knows looks for lost keys, old values, undone deletes and second holders.
 // docs/internals/drill.md has the method.
 //
 // It exits with 1 if there was harm, and with 2 if it could not finish.
@@ -58,12 +58,15 @@ func drill(ctx context.Context, args []string, out io.Writer) (total tally, err 
 
 	var failures []error
 	for _, seed := range o.seeds {
-		if err := os.RemoveAll(o.folder(seed)); err != nil {
-			return total, err
+		var failure error
+		if !o.sumOnly {
+			if err := os.RemoveAll(o.folder(seed)); err != nil {
+				return total, err
+			}
+			failure = runIsolated(ctx, seed, args, out)
 		}
 
 		// A run that broke off has still judged its earlier faults.
-		failure := runIsolated(ctx, seed, args, out)
 		part, err := loadTally(o.folder(seed))
 		total.add(part)
 

@@ -84,7 +84,25 @@ func (r *report) sum() tally {
 		t.Replaced = 1
 	}
 
+	t.addStart(r.row(), outcomes{Faults: 1, Harmful: t.Harmful})
+	if r.fault.twoOut {
+		t.Harmful = 0
+		t.Harm = nil
+	}
+
 	return t
+}
+
+// row says what the cluster was doing when the fault began.
+func (r *report) row() string {
+	switch f := r.fault; {
+	case f.twoOut:
+		return twoOutRow
+	case f.inMove:
+		return f.move.kind.row()
+	default:
+		return restRow
+	}
 }
 
 // line sums the round up.
@@ -95,8 +113,8 @@ func (r *report) line() string {
 		replaced = fmt.Sprintf("replaced after %.1fs", (f.replaced - f.began).Seconds())
 	}
 
-	return fmt.Sprintf("fault %d at %s, %v, %s, whole %.1fs after its return: %s",
-		f.number, r.clock.wall(f.began), f, replaced, (f.settled - f.healed).Seconds(), r.tally.findings())
+	return fmt.Sprintf("fault %d at %s, %v, %s, %s, whole %.1fs after its return: %s",
+		f.number, r.clock.wall(f.began), f, r.row(), replaced, (f.settled - f.healed).Seconds(), r.tally.findings())
 }
 
 // text returns the whole report: the fault, a line for each finding, the evidence for lags, and the histories.
@@ -186,7 +204,7 @@ func (r *report) describe(c *call) string {
 	}
 	took := float64(c.ended-c.sent) / float64(time.Millisecond)
 
-	return fmt.Sprintf("%s %7.1fms  %-18s  %-20s  %s", r.when(c.sent), took, way, c.request(), c.outcome())
+	return fmt.Sprintf("%s %7.1fms  %-20s  %-20s  %s", r.when(c.sent), took, way, c.request(), c.outcome())
 }
 
 // when gives an instant by the wall clock, for the nodes' logs, and from the beginning of the fault.

@@ -45,3 +45,22 @@ func TestReportHasWhatItTakesToDebug(t *testing.T) {
 		t.Errorf("twice that round is %+v", sum)
 	}
 }
+
+func TestHarmWithTwoMachinesOutIsCountedApart(t *testing.T) {
+	var total tally
+	for _, twoOut := range []bool{false, true} {
+		r := &report{fault: testFault()}
+		r.fault.move.kind = rollout
+		r.fault.inMove = true
+		r.fault.twoOut = twoOut
+		r.hear(newKeyCase("sess:1"), parseHistory(t, "1 write v1 ok; 121 read absent"))
+		total.add(r.sum())
+	}
+
+	var out strings.Builder
+	total.print(&out)
+	text := strings.Join(strings.Fields(out.String()), " ")
+	if want := "in a rollout 1 1 two machines out 1 1 1 of 1 faults of one machine did harm; 1 began in a move"; !strings.Contains(text, want) || (total.Harm[lost] != 1) {
+		t.Errorf("want %q and one lost key in:\n%s", want, &out)
+	}
+}

@@ -30,15 +30,15 @@ type rows struct {
 }
 
 func newRows() *rows {
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodeAddrs(), Password: machines.Password, DialTimeout: nodeTimeout, ReadTimeout: nodeTimeout})
+	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodeAddrs(minNodes), Password: machines.Password, DialTimeout: nodeTimeout, ReadTimeout: nodeTimeout})
 	return &rows{client: client, value: make([]byte, rowSize)}
 }
 
 func rowKey(number int64) string { return "row:" + strconv.FormatInt(number, 10) }
 
 // fill stores new rows until each node has evicted some more.
-func (r *rows) fill(ctx context.Context, w *watch) error {
-	for machine := range nodeCount {
+func (r *rows) fill(ctx context.Context, w *watch, members int) error {
+	for machine := range members {
 		before := ""
 		err := proc.PollEach(ctx, time.Millisecond, fillLimit, func(ctx context.Context) error {
 			evicted, err := w.infoField(ctx, machine, "stats", "evicted_keys")

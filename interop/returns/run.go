@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,13 +26,15 @@ const (
 
 // run is one seed: a site that lives through all of its faults, and the application on it.
 type run struct {
-	folder string
-	out    io.Writer
-	clock  clock
-	site   *site
-	watch  *watch
-	rows   *rows
-	doors  *doors
+	options *options
+	folder  string
+	out     io.Writer
+	clock   clock
+	site    *site
+	watch   *watch
+	rows    *rows
+	doors   *doors
+	checks  []*healthCheck // by machine
 
 	users []*user
 	cases []*keyCase // in the order of the users
@@ -44,11 +47,11 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 		return err
 	}
 
-	r := &run{folder: o.folder(seed), out: out, clock: clock{time.Now()}}
+	r := &run{options: o, folder: o.folder(seed), out: out, clock: clock{time.Now()}}
 	if err := os.MkdirAll(r.folder, 0o755); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "seed %d, %d busy processes: %v\n", seed, o.busy, faults)
+	fmt.Fprintf(out, "seed %d, %d nodes, %d busy processes: %v\n", seed, o.nodes, o.busy, faults)
 
 	if r.site, err = newSite(ctx, o, r.folder); err != nil {
 		return err
@@ -59,7 +62,7 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 		return err
 	}
 
-	r.watch = newWatch(r.clock)
+	r.watch = newWatch(r.clock, o.nodes+1)
 	defer r.watch.close()
 
 	r.rows = newRows()
@@ -86,9 +89,18 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 // startApplication sets all users going, until stop is called.
 func (r *run) startApplication(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	r.doors = openDoors(machines.ProxyAddr, nodeAddrs())
+	r.doors = openDoors(machines.ProxyAddr, nodeAddrs(r.site.spare+1))
 
 	var running sync.WaitGroup
+	for machine := range r.site.spare + 1 {
+		entrance := r.doors.openMachine(func(ctx context.Context, _, addr string) (net.Conn, error) { return r.site.dialOn(ctx, machine, addr) })
+		if r.options.healthChecks {
+			check := &healthCheck{door: entrance}
+			r.checks = append(r.checks, check)
+			running.Go(func() { check.live(ctx) })
+		}
+	}
+
 	running.Go(func() { r.rows.live(ctx) })
 	for _, u := range r.users {
 		r.cases = append(r.cases, newKeyCase(u.key))
@@ -104,7 +116,7 @@ func (r *run) startApplication(ctx context.Context) (stop func()) {
 
 // prepare fills the nodes for the first time, which is quicker before the machine is made busy.
 func (r *run) prepare(ctx context.Context, busy int) error {
-	if err := r.rows.fill(ctx, r.watch); err != nil {
+	if err := r.rows.fill(ctx, r.watch, r.site.members); err != nil {
 		return err
 	}
 	if err := r.awaitAnswers(ctx, 0); err != nil {
@@ -119,15 +131,26 @@ func (r *run) prepare(ctx context.Context, busy int) error {
 
 // round takes a full cluster with complete replicas through one fault, and judges all calls since the round before.
 func (r *run) round(ctx context.Context, f *fault) error {
-	if err := r.rows.fill(ctx, r.watch); err != nil {
+	if err := r.site.provideFor(ctx, f.move); err != nil {
+		return err
+	}
+	if err := r.rows.fill(ctx, r.watch, r.site.members); err != nil {
 		return err
 	}
 	if err := r.site.awaitReplicated(ctx); err != nil {
 		return err
 	}
 
-	stopSampling := r.watch.sample(ctx)
-	err := proc.Pause(ctx, calm)
+	owners, err := r.site.Owners(ctx)
+	if err != nil {
+		return err
+	}
+	for machine, check := range r.checks {
+		check.aim(owners, nodeAddr(machine))
+	}
+
+	stopSampling := r.watch.sample(ctx, r.site.members)
+	err = proc.Pause(ctx, calm)
 	evidence := stopSampling()
 	if err != nil {
 		return err
@@ -138,7 +161,13 @@ func (r *run) round(ctx context.Context, f *fault) error {
 	}
 
 	// A cluster that does not recover has the most to tell, so it is judged too.
-	failure := r.site.awaitReplicated(ctx)
+	var failure error
+	if f.move.kind == drain {
+		failure = r.site.removeSpare(ctx)
+	}
+	if failure == nil {
+		failure = r.site.awaitReplicated(ctx)
+	}
 	f.settled = r.clock.now()
 	if failure == nil {
 		failure = r.awaitAnswers(ctx, f.settled)
@@ -177,7 +206,7 @@ func (r *run) judgeRound(ctx context.Context, f *fault, evidence []string) error
 
 	if len(rep.findings) > 0 {
 		status, _ := r.site.cli(ctx, "cluster", "status") // it fails if the state is not ok, and tells why
-		failures = append(failures, os.WriteFile(name+"-nodes.txt", append(status, r.watch.describe(ctx)...), 0o644))
+		failures = append(failures, os.WriteFile(name+"-nodes.txt", append(status, r.watch.describe(ctx, r.site.members)...), 0o644))
 	}
 
 	return errors.Join(failures...)

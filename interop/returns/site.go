@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -14,7 +15,8 @@ import (
 )
 
 const (
-	nodeCount = 3
+	// minNodes is how many the production files name.
+	minNodes = 3
 
 	// settleLimit allows for steady-after, which keeps a node without slots for a minute.
 	settleLimit = 5 * time.Minute
@@ -24,18 +26,21 @@ const (
 // nodeAddr is the address that the production files give a machine.
 func nodeAddr(machine int) string { return machines.Host(machine) + ":7001" }
 
-func nodeAddrs() (addrs []string) {
-	for machine := range nodeCount {
+func nodeAddrs(count int) (addrs []string) {
+	for machine := range count {
 		addrs = append(addrs, nodeAddr(machine))
 	}
 
 	return addrs
 }
 
-// site is the README's installation: a node on each of three machines, and a proxy beside the application,
-// which is this process. It belongs to one goroutine.
+// site is the README's installation: a node and a proxy on each machine, and a proxy beside the application,
+// which is this process. It belongs to one goroutine, except for cli.
 type site struct {
 	*machines.Cluster
+	spare   int // the last machine, which joins and drains
+	members int // how many machines, from the first, belong to the cluster
+
 	spinners proc.Group
 }
 
@@ -43,7 +48,8 @@ type site struct {
 func newSite(ctx context.Context, o *options, folder string) (*site, error) {
 	cluster, err := machines.StartRing(ctx, machines.Layout{
 		Binary:    o.binary,
-		Machines:  nodeCount,
+		Flags:     o.nodeFlags,
+		Machines:  o.nodes,
 		Replicas:  1,
 		Memory:    o.memory,
 		Networked: true,
@@ -55,7 +61,34 @@ func newSite(ctx context.Context, o *options, folder string) (*site, error) {
 		return nil, err
 	}
 
-	return &site{Cluster: cluster}, nil
+	spare, err := cluster.AddSpare(ctx)
+	if err != nil {
+		cluster.Close()
+		return nil, err
+	}
+
+	return &site{Cluster: cluster, spare: spare, members: o.nodes}, nil
+}
+
+// running returns the machines whose node runs.
+func (s *site) running() (all []int) {
+	for machine := range s.members {
+		if s.Runs(machine) {
+			all = append(all, machine)
+		}
+	}
+
+	return all
+}
+
+// dialOn connects to an address from a machine. It is safe for concurrent use.
+func (s *site) dialOn(ctx context.Context, machine int, addr string) (conn net.Conn, err error) {
+	err = s.Within(machine, func() error {
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
+		return err
+	})
+
+	return conn, err
 }
 
 func (s *site) close() {
@@ -63,17 +96,24 @@ func (s *site) close() {
 	s.Close()
 }
 
-// open gives locks a class beside the profile's class of sessions, and starts the proxy.
+// open gives locks and counters a class beside the profile's class of sessions, and starts the proxies.
 func (s *site) open(ctx context.Context, o *options) error {
 	if err := s.awaitReplicated(ctx); err != nil {
 		return err
 	}
 
-	if _, err := s.cli(ctx, "classes", "set", "locks high "+lockPrefix+"*"); err != nil {
+	if _, err := s.cli(ctx, "classes", "set", "locks high "+lockPrefix+"* "+counterPrefix+"*"); err != nil {
 		return err
 	}
 
-	return s.StartProxy(ctx, machines.Proxy{Binary: o.binary, Files: o.files})
+	proxy := machines.Proxy{Binary: o.binary, Files: o.files, Flags: o.proxyFlags}
+	for machine := range s.spare + 1 {
+		if err := s.StartProxyOn(ctx, machine, proxy); err != nil {
+			return err
+		}
+	}
+
+	return s.StartProxy(ctx, proxy)
 }
 
 // keepBusy starts so many processes that compete with the nodes for the processors until close.
@@ -97,7 +137,7 @@ func (s *site) cli(ctx context.Context, args ...string) ([]byte, error) {
 }
 
 func (s *site) awaitReplicated(ctx context.Context) error {
-	_, err := s.cli(ctx, "cluster", "wait", "--replicated", "--nodes", fmt.Sprint(nodeCount), "--timeout", settleLimit.String())
+	_, err := s.cli(ctx, "cluster", "wait", "--replicated", "--nodes", fmt.Sprint(s.members), "--timeout", settleLimit.String())
 
 	return errors.Join(err, s.Ended())
 }

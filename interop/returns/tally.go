@@ -17,8 +17,10 @@ const tallyFile = "tally.json"
 // tally is the figures of one fault, or their sum. Harm and lags count keys, once in each fault; excuses count answers.
 type tally struct {
 	Faults   int
-	Harmful  int // faults with any harm
+	Harmful  int // faults with any harm, unless two machines were out
 	Replaced int // faults in which the node lost its slots
+
+	Starts map[string]outcomes // by the rows of the table
 
 	Answered int
 	Failed   int
@@ -32,12 +34,32 @@ type tally struct {
 	ChangesUndone  int
 }
 
+// The rows of the table that are no moves. Harm with two machines out stands only in its row.
+const (
+	restRow   = "at rest"
+	twoOutRow = "two machines out"
+)
+
+// outcomes is a row of the table.
+type outcomes struct{ Faults, Harmful int }
+
+func (t *tally) addStart(row string, o outcomes) {
+	if t.Starts == nil {
+		t.Starts = map[string]outcomes{}
+	}
+	t.Starts[row] = outcomes{t.Starts[row].Faults + o.Faults, t.Starts[row].Harmful + o.Harmful}
+}
+
 func (t *tally) add(other tally) {
 	t.Faults += other.Faults
 	t.Harmful += other.Harmful
 	t.Replaced += other.Replaced
 	t.Answered += other.Answered
 	t.Failed += other.Failed
+
+	for row, o := range other.Starts {
+		t.addStart(row, o)
+	}
 
 	for h, keys := range other.Harm {
 		t.addHarm(h, keys)
@@ -95,7 +117,21 @@ func (t *tally) calls() string {
 }
 
 func (t *tally) print(out io.Writer) {
-	fmt.Fprintf(out, "\n%d of %d faults did harm; %d replaced their node.\n", t.Harmful, t.Faults, t.Replaced)
+	printRow := func(row string) {
+		fmt.Fprintf(out, "%-18s %6d %9d\n", row, t.Starts[row].Faults, t.Starts[row].Harmful)
+	}
+	fmt.Fprintf(out, "\n%-18s %6s %9s\n", "the fault began", "faults", "with harm")
+
+	inMove := 0
+	printRow(restRow)
+	for _, kind := range moveKinds {
+		printRow(kind.row())
+		inMove += t.Starts[kind.row()].Faults
+	}
+	printRow(twoOutRow)
+
+	single := t.Faults - t.Starts[twoOutRow].Faults
+	fmt.Fprintf(out, "\n%d of %d faults of one machine did harm; %d began in a move. Of all, %d replaced their node.\n", t.Harmful, single, inMove, t.Replaced)
 	fmt.Fprintf(out, "Keys: %s.\n%s\n", t.findings(), t.calls())
 }
 

@@ -13,6 +13,7 @@ import (
 const (
 	sessionPrefix   = "sess:" // a name that the profile protects
 	lockPrefix      = "lock:"
+	counterPrefix   = "count:"
 	sessionsPerLock = 10
 
 	// The mean times between two visits of a key.
@@ -58,7 +59,7 @@ type user struct {
 	answered time.Duration // when the latest call that told the key's value was sent
 }
 
-// newUsers returns the users of all sessions and locks. Every way to use a key comes with both of its TTLs.
+// newUsers returns the users of all sessions, locks and counters. Every way to use a key comes with both of its TTLs.
 func newUsers(seed uint64, sessions int, c clock) (users []*user) {
 	add := func(prefix string, pace, ttl time.Duration) *user {
 		number := len(users)
@@ -72,13 +73,24 @@ func newUsers(seed uint64, sessions int, c clock) (users []*user) {
 	// PHP and Express read and then renew, others do both with GETEX, and Django by default only reads.
 	renewals := []verb{renew, readRenew, renew, readRenew, read}
 	for i := range sessions {
-		u := add(sessionPrefix, sessionPace, []time.Duration{shortSessionTTL, longSessionTTL}[i%2])
-		u.visit = func(ctx context.Context, d *door) { u.useSession(ctx, d, renewals[i%len(renewals)]) }
+		prefix := sessionPrefix
+		renewal := renewals[i%len(renewals)]
+		if (i%3 == 0) && (renewal != readRenew) {
+			prefix = hashPrefix
+		}
+
+		u := add(prefix, sessionPace, []time.Duration{shortSessionTTL, longSessionTTL}[i%2])
+		u.visit = func(ctx context.Context, d *door) { u.useSession(ctx, d, renewal) }
 	}
 
 	for i := range sessions / sessionsPerLock {
 		u := add(lockPrefix, lockPace, []time.Duration{shortLockTTL, longLockTTL}[i%2])
 		u.visit = u.useLock
+	}
+
+	for range sessions / sessionsPerLock {
+		u := add(counterPrefix, sessionPace, 0)
+		u.visit = u.useCounter
 	}
 
 	return users
@@ -89,7 +101,9 @@ func (u *user) live(ctx context.Context, doors *doors) {
 	pause := func() time.Duration { return time.Duration(u.random.Int64N(int64(u.pace))) }
 
 	for err := proc.Pause(ctx, pause()); err == nil; err = proc.Pause(ctx, u.pace/2+pause()) {
-		u.visit(ctx, doors.draw(u.random))
+		d := doors.enter(u.random)
+		u.visit(ctx, d)
+		d.visits.RUnlock()
 	}
 }
 
@@ -145,6 +159,13 @@ func (u *user) useLock(ctx context.Context, d *door) {
 	default:
 		// If another token has the lock, its worker goes on. Otherwise nobody would renew it.
 		u.holder = max(none, turn.saw)
+	}
+}
+
+// useCounter reads a counter, and raises it in every second visit.
+func (u *user) useCounter(ctx context.Context, d *door) {
+	if seen := u.do(ctx, d, read, none); (seen.failure == "") && (u.random.IntN(2) == 0) {
+		u.do(ctx, d, count, none)
 	}
 }
 

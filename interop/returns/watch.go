@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -17,6 +19,7 @@ import (
 
 const (
 	tableEvery  = 200 * time.Millisecond
+	moveEvery   = 20 * time.Millisecond // while a fault waits for the first slot of a move
 	sampleEvery = 500 * time.Millisecond
 )
 
@@ -24,11 +27,11 @@ const (
 // cluster client sees. It is safe for concurrent use.
 type watch struct {
 	clock clock
-	nodes [nodeCount]*redis.Client
+	nodes []*redis.Client // by machine
 }
 
-func newWatch(c clock) *watch {
-	w := &watch{clock: c}
+func newWatch(c clock, machineCount int) *watch {
+	w := &watch{clock: c, nodes: make([]*redis.Client, machineCount)}
 	for machine := range w.nodes {
 		w.nodes[machine] = redis.NewClient(&redis.Options{
 			Addr:                  nodeAddr(machine),
@@ -48,15 +51,37 @@ func (w *watch) close() {
 	}
 }
 
-// awaitReplacement returns the instant at which both other nodes showed a machine without slots, or 0 if ctx ends first.
-func (w *watch) awaitReplacement(ctx context.Context, machine int) time.Duration {
-	owns := func(r redis.ClusterSlot) bool { return len(r.Nodes) > 0 && r.Nodes[0].Addr == nodeAddr(machine) }
+// slotsOf returns how many slots a witness shows with a machine.
+func (w *watch) slotsOf(ctx context.Context, witness, machine int) (count int, err error) {
+	//lint:ignore SA1019 it is the table by which go-redis itself routes
+	table, err := w.nodes[witness].ClusterSlots(ctx).Result()
+	for _, r := range table {
+		if (len(r.Nodes) > 0) && (r.Nodes[0].Addr == nodeAddr(machine)) {
+			count += r.End - r.Start + 1
+		}
+	}
 
-	for other, node := range w.nodes {
+	return count, err
+}
+
+// awaitOtherShare returns when a witness shows a machine with another number of slots, or after firstSlotLimit.
+func (w *watch) awaitOtherShare(ctx context.Context, witness, machine, before int) {
+	_ = proc.PollEach(ctx, moveEvery, firstSlotLimit, func(ctx context.Context) error {
+		count, err := w.slotsOf(ctx, witness, machine)
+		if count == before {
+			return errors.New("no slot has moved")
+		}
+		return err
+	})
+}
+
+// awaitReplacement returns the instant at which all other members showed a machine without slots, or 0 if ctx ends first.
+func (w *watch) awaitReplacement(ctx context.Context, members []int, machine int) time.Duration {
+	for _, other := range members {
 		for other != machine {
-			//lint:ignore SA1019 it is the table by which go-redis itself routes
-			table, err := node.ClusterSlots(ctx).Result()
-			if err == nil && !slices.ContainsFunc(table, owns) {
+			count, err := w.slotsOf(ctx, other, machine)
+			drained := (other == len(w.nodes)-1) && errors.Is(err, syscall.ECONNREFUSED)
+			if ((err == nil) && (count == 0)) || drained {
 				break
 			}
 			if proc.Pause(ctx, tableEvery) != nil {
@@ -84,12 +109,12 @@ func (w *watch) infoField(ctx context.Context, machine int, section, name string
 
 // sample records the state of replication on each node and the machine's load, until stop returns them as lines.
 // They are the evidence for a lag: whether the owner knew of it, and whether anybody was short of CPU.
-func (w *watch) sample(ctx context.Context) (stop func() []string) {
+func (w *watch) sample(ctx context.Context, members int) (stop func() []string) {
 	var mu sync.Mutex
 	var lines []string
 
 	var stops []func()
-	for machine, node := range w.nodes {
+	for machine, node := range w.nodes[:members] {
 		stops = append(stops, proc.Watch(ctx, sampleEvery, func() {
 			asked := w.clock.now()
 			text, err := node.Info(ctx, "replication").Result()
@@ -142,9 +167,9 @@ func load() string {
 }
 
 // describe returns all that each node says of itself.
-func (w *watch) describe(ctx context.Context) string {
+func (w *watch) describe(ctx context.Context, members int) string {
 	var text strings.Builder
-	for machine, node := range w.nodes {
+	for machine, node := range w.nodes[:members] {
 		for _, command := range [][]any{{"INFO", "everything"}, {"RING", "EVENTS", 200}} {
 			reply, err := node.Do(ctx, command...).Result()
 			if err != nil {

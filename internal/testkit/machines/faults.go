@@ -34,19 +34,33 @@ const exitLimit = 3 * time.Minute
 // losesPackets reports whether the switch drops the machine's packets.
 func (f Fault) losesPackets() bool { return f == Drop || f == PowerLoss }
 
+// TakesMachine reports whether the fault hits the machine's other processes too, and not only its servers.
+func (f Fault) TakesMachine() bool { return (f != Crash) && (f != Restart) }
+
+// Prepare does the slow part of Strike, which harms nobody. A caller that aims a fault at an instant calls it before.
+func (m *Cluster) Prepare(ctx context.Context, f Fault, machine int) error {
+	network := m.set.network
+	if network == nil && (f.losesPackets() || f == Unplug) {
+		return fmt.Errorf("the fault %s needs machines on a network", f)
+	}
+	if !f.losesPackets() || m.pinned[machine] {
+		return nil
+	}
+
+	m.pinned[machine] = true
+
+	return network.PinNeighbours(ctx, machine, true)
+}
+
 // Strike begins a fault, and returns as soon as that has taken effect. The machine was well until the instant began.
 // After Restart, AwaitExit must follow.
 func (m *Cluster) Strike(ctx context.Context, f Fault, machine int) (began time.Time, err error) {
-	network := m.set.network
-	if network == nil && (f.losesPackets() || f == Unplug) {
-		return began, fmt.Errorf("the fault %s needs machines on a network", f)
+	if err := m.Prepare(ctx, f, machine); err != nil {
+		return began, err
 	}
 
-	if f.losesPackets() {
-		if err := network.PinNeighbours(ctx, machine, true); err != nil {
-			return began, err
-		}
-	}
+	network := m.set.network
+	defer m.proxies[machine].strike(f)
 
 	began = time.Now()
 	switch f {
@@ -77,9 +91,14 @@ func (m *Cluster) Strike(ctx context.Context, f Fault, machine int) (began time.
 func (m *Cluster) Heal(ctx context.Context, f Fault, machine int) error {
 	network := m.set.network
 	if f.losesPackets() {
+		delete(m.pinned, machine)
 		if err := errors.Join(network.SetForwarding(ctx, machine, true), network.PinNeighbours(ctx, machine, false)); err != nil {
 			return err
 		}
+	}
+
+	if err := m.proxies[machine].heal(ctx, f); err != nil {
+		return err
 	}
 
 	switch f {
@@ -98,6 +117,10 @@ func (m *Cluster) Heal(ctx context.Context, f Fault, machine int) error {
 // awaitStandstill follows SIGSTOP. On a busy machine, a process's threads run on for a while after the signal.
 func (n *node) awaitStandstill(ctx context.Context) error {
 	return proc.PollEach(ctx, time.Millisecond, exitLimit, func(context.Context) error {
+		if n.proc.Ended() != nil { // it was at the end of a drain
+			return nil
+		}
+
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.proc.PID()))
 		if err == nil && !bytes.Contains(status, []byte("State:\tT")) {
 			return fmt.Errorf("%s runs after SIGSTOP", n.addr)

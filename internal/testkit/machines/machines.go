@@ -55,6 +55,8 @@ type Cluster struct {
 	placed  [][]node       // by machine, whether they run or not
 	members []int          // the machines that have not been drained
 	thaws   map[int]func() // by machine: what ends the fault Freeze
+	pinned  map[int]bool   // the machines for which Prepare has pinned the neighbours
+	proxies map[int]*machineProxy
 }
 
 // startMachines places perMachine nodes on each machine, and has form make a cluster of them.
@@ -78,7 +80,7 @@ func startMachines(ctx context.Context, l Layout, perMachine int, form func(*Clu
 		return nil, err
 	}
 
-	m := &Cluster{layout: l, set: set, thaws: map[int]func(){}}
+	m := &Cluster{layout: l, set: set, thaws: map[int]func(){}, pinned: map[int]bool{}, proxies: map[int]*machineProxy{}}
 	for range l.Machines {
 		if _, err := m.addMachine(ctx, perMachine); err != nil {
 			m.Close()
@@ -151,6 +153,11 @@ func (m *Cluster) OnRunning(do func() error) error {
 	}
 
 	return nil
+}
+
+// Within is Network.Within. It is safe for concurrent use.
+func (m *Cluster) Within(machine int, do func() error) error {
+	return m.set.network.Within(machine, do)
 }
 
 // Owners returns the slot table.
