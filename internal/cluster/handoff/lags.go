@@ -60,7 +60,10 @@ func (b *Barrier) saveLags(r *reconcile.Inventory) {
 
 	lags := b.lagsOf(&own)
 	for _, p := range r.Edit() {
-		p.Branch = p.WithLags(append(slices.Clip(p.Lags), lags[p.Slot]...))
+		p.Branch = p.WithLags(append(slices.Clone(p.Lags), lags[p.Slot]...))
+		for i := range p.Lags {
+			p.Lags[i].Whole = false // a file gives way to an overflow anyway, and so needs no later format
+		}
 	}
 }
 

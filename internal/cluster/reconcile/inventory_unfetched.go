@@ -1,11 +1,13 @@
 package reconcile
 
-// format10 names the parts whose holders had not finished fetching them. An earlier release does not read it, and lets
-// the copies give way.
+import "slices"
+
+// format10 names the parts whose holders had not finished fetching them, or whose copies were whole. An earlier release
+// does not read it, and merges them like any others.
 func (c *coder) format10(r *Inventory) {
 	var marked []uint64
 	for i, p := range r.All() {
-		if !c.reading && len(p.Unfetched) > 0 {
+		if !c.reading && ((len(p.Unfetched) > 0) || slices.ContainsFunc(p.Lags, func(l Lag) bool { return l.Whole })) {
 			marked = append(marked, uint64(i))
 		}
 	}
@@ -13,7 +15,12 @@ func (c *coder) format10(r *Inventory) {
 		return
 	}
 
-	c.markedParts(r, marked, func(p *Part) { list(c, &p.Unfetched, MaxUnfetched, c.unfetched) })
+	c.markedParts(r, marked, func(p *Part) {
+		list(c, &p.Unfetched, MaxUnfetched, c.unfetched)
+		for j := range p.Lags {
+			c.flag(&p.Lags[j].Whole)
+		}
+	})
 }
 
 func (c *coder) unfetched(u *Unfetched) {

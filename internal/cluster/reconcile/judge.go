@@ -44,6 +44,7 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 		incomplete := func(o Branch) bool { return o.Covers(g.Holder) && !o.listsAll() }
 		switch {
 		case !g.Copied || !covered(g.Holder):
+		case b.outrunsOriginals(g, branches): // they have lost the keys whose changes they lack
 		case b.blended(): // only a complete log of the original can tell which are out of date
 			if slices.ContainsFunc(branches, incomplete) {
 				f.Unsure, f.unlisted = true, now

@@ -82,6 +82,7 @@ const (
 	RuleTwinValues
 	RuleRenewed
 	RuleUnfetched
+	RuleOutrun
 	RuleCount
 )
 
@@ -110,6 +111,7 @@ var RuleNames = [RuleCount]string{
 	"values that a stand-in took from a linked cluster give way",
 	"an entry gives way to one that was renewed",
 	"copies stay that their original had not fetched",
+	"entries give way to whole copies whose log has overflowed",
 }
 
 // Rules is a set of rules.
@@ -205,6 +207,9 @@ func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []R
 	case b.Stored:
 		f.Drop = true
 		f.Rules.add(RuleUnlistedFile)
+	case b.isOutrun(branches, results):
+		f.keepBeyondDoubt(b)
+		f.Rules.add(RuleOutrun)
 	case outweighed(now, b, f, branches, results):
 		f.keepBeyondDoubt(b)
 		f.Rules.add(RuleOutweighed)

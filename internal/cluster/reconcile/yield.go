@@ -19,6 +19,8 @@ type Missed struct {
 	Flushed []engine.DB // and databases
 	// Posted are further keys, whose changes were sent. Most have arrived, and only the answer was lost.
 	Posted []Posted
+	// Whole says that the holder had a copy of every other entry.
+	Whole bool
 }
 
 // Posted is the last change of a key that was sent, and the number of its batch. Those numbers only grow.
@@ -32,7 +34,7 @@ func (m *Missed) Len() int { return (len(m.Keys.Words)+2)/3 + len(m.Posted) }
 
 // By returns what the copies of a gap lack, with those of Posted among the Keys.
 func (m *Missed) By(g Gap) *Missed {
-	missed := &Missed{Since: m.Since, Keys: m.Keys.Clone(), Flushed: m.Flushed}
+	missed := &Missed{Since: m.Since, Keys: m.Keys.Clone(), Flushed: m.Flushed, Whole: m.Whole}
 	for _, p := range m.Posted {
 		if p.Batch > g.Heard {
 			missed.Keys.Add(p.Fingerprint, true)
@@ -73,6 +75,10 @@ func (b *Branch) FirstChange() int64 { return firstChange(&b.Changes, 0) }
 // unheardOf returns another branch without the changes that the copies in b are known to have got from it. The birth of b
 // tells nearly the same, but not once the copies have been in a warm file, or count as old as their original by a seal.
 func (b *Branch) unheardOf(owner *Branch, now int64) *Branch {
+	if b.outruns(owner) {
+		return owner.withoutHeard(b.Missed, cmp.Or(b.Missed.Since, never))
+	}
+
 	for _, g := range b.Gaps {
 		missed := b.Missed
 		if copied, ok := b.CopiedFrom(); !ok || g != copied {

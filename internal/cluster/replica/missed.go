@@ -23,6 +23,8 @@ const (
 	// Keys are worth a walk over what is remembered once they take heavyBytes, and then once in pruneEvery ms.
 	heavyBytes = 256 << 10
 	pruneEvery = 60_000
+	// wholeBlur is the part of the keys, as a divisor, that whole copies may lack. Two full nodes do not evict in step.
+	wholeBlur = 50
 )
 
 // holding names the copies of a slot at one process.
@@ -54,8 +56,9 @@ const postedBytes = 24
 
 func (e *endedCopies) bytes() int64 { return int64(e.Keys.Bytes() + len(e.posted)*postedBytes) }
 
-// end notes that the copies of a slot get no more changes. since is reconcile.Missed.Since. t.mu is held.
-func (m *missedChanges) end(t *target, slot uint16, since, now int64) {
+// end notes that the copies of a slot get no more changes. state is their last one, and since is
+// reconcile.Missed.Since. t.mu is held.
+func (m *missedChanges) end(t *target, slot uint16, state slotCopy, since, now int64) {
 	h := t.holding(slot)
 
 	m.mu.Lock()
@@ -74,7 +77,7 @@ func (m *missedChanges) end(t *target, slot uint16, since, now int64) {
 		m.holders = map[uint64]int{}
 	}
 	if m.ended[h] == nil && len(m.ended) < maxEnded {
-		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since}, fed: t.carriedUntil(), at: now}
+		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since, Whole: t.hasWhole(slot, state)}, fed: t.carriedUntil(), at: now}
 		m.holders[h.process]++
 	}
 }
@@ -226,7 +229,7 @@ func (m *missedChanges) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.
 }
 
 func (e *endedCopies) clone() reconcile.Missed {
-	missed := reconcile.Missed{Since: e.Since, Keys: e.Keys.Clone(), Flushed: slices.Clone(e.Flushed)}
+	missed := reconcile.Missed{Since: e.Since, Keys: e.Keys.Clone(), Flushed: slices.Clone(e.Flushed), Whole: e.Whole}
 	for fingerprint, batch := range e.posted {
 		missed.Posted = append(missed.Posted, reconcile.Posted{Fingerprint: fingerprint, Batch: batch})
 	}
@@ -246,12 +249,19 @@ func (t *target) noteState(slot uint16, from, to slotCopy) {
 	switch {
 	case from >= copyFills && to < copyFills:
 		now := t.s.eng.Now()
-		t.s.missed.end(t, slot, t.unqueuedSince(slot, from, now-feedLag), now)
+		t.s.missed.end(t, slot, from, t.unqueuedSince(slot, from, now-feedLag), now)
 		t.s.missed.addOverflow(t, slot)
 		t.ending = true
 	case from < copyFills && to >= copyFills:
 		t.s.missed.forget(t.holding(slot))
 	}
+}
+
+// hasWhole is reconcile.Missed.Whole. A full holder evicts copies without a word, so its last census counts too. mu is held.
+func (t *target) hasWhole(slot uint16, state slotCopy) bool {
+	counted := (t.keys.Measured > 0) && (t.keys.Measured-t.keys.Copied <= t.keys.Measured/wholeBlur)
+
+	return counted && (state == copyFull) && !t.partial.Has(slot) && !t.unsettled.Has(slot)
 }
 
 // unqueuedSince is reconcile.Missed.Since, which as a rule is usual. But a reserve keeps its older values
@@ -331,6 +341,7 @@ func (s *Streams) Merged(slot uint16, first int64, replaced bool) {
 	for missed := range s.missed.ofSlot(slot) {
 		missed.Since = min(missed.Since, first)
 		missed.merged = true
+		missed.Whole = false
 	}
 }
 
@@ -375,7 +386,7 @@ func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
 	var fed missedChanges
 	now := t.s.eng.Now()
 	for slot := range t.slots[copyFills].And(*slots).All() {
-		fed.end(t, slot, t.unqueuedSince(slot, t.slots.of(slot), 0), now)
+		fed.end(t, slot, t.slots.of(slot), t.unqueuedSince(slot, t.slots.of(slot), 0), now)
 		fed.addOverflow(t, slot)
 	}
 

@@ -171,7 +171,7 @@ func TestEarlierRestartsLeftNoRoomForWhatCopiesHadMissed(t *testing.T) {
 	for boot := range uint64(6) {
 		holder := &target{peer: handoff.Peer{ID: nodeID(0), Boot: boot}}
 		for slot := range uint16(engine.Slots / 2) {
-			m.end(holder, slot, now, now)
+			m.end(holder, slot, copyFull, now, now)
 		}
 
 		if known := m.holders[holder.peer.Process()]; known != engine.Slots/2 || len(m.ended) > maxEnded {

@@ -136,7 +136,7 @@ func keyClassWarnings(v setting.Values) (out []string) {
 		out = append(out, fmt.Sprintf("the quotas of key-classes are cut to %d%% of max-memory in all: lower them, or raise max-memory",
 			(100*room.ForKeys()+v.MaxMemory/2)/v.MaxMemory))
 	}
-	if room.ReplicaShare > 0 && sum*int64(v.Replicas) > room.ForReplicas() {
+	if !room.Unsharded && room.ReplicaShare > 0 && sum*int64(v.Replicas) > room.ForReplicas() {
 		out = append(out, "the replicas of key-classes do not fit into 80% of replica-memory: raise that, or lower the quotas")
 	}
 
