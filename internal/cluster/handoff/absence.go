@@ -92,6 +92,9 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	b.rechecking, b.suspended = true, false
 	b.verdict = noVerdict
 	b.standIns = nil
+	if !b.owning && b.losesDoubtedSlots() { // its weight went first, so nobody would be asked, and nobody could object
+		return b.suspend()
+	}
 	return b.askEverybody()
 }
 

@@ -178,3 +178,16 @@ func TestFileStayedWithheldAfterAnEarlierRestart(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeThatLostAllSlotsBeforeItNoticedItsStandstillStopsServing(t *testing.T) {
+	_, b, _ := giver()
+	b.Adopt(targets([]int{0, 1, 2}, []int{1}))
+	if !b.slots.Serving(0) {
+		t.Fatal("the slot is not served, want it served until its new owner asks")
+	}
+
+	b.Recheck(20 * time.Second)
+	if b.slots.Serving(0) {
+		t.Error("the slot is served, want it parked: a stand-in may have newer entries, and nobody is asked")
+	}
+}
