@@ -1,5 +1,7 @@
 package reconcile
 
+import "cmp"
+
 // A renewal changes no value, so it is no reason to lose a key. After each branch has been judged by the changes of the
 // others, the entries that are left of one key have the same value. A renewal only decides which of them stays, since
 // a slot imports no key that it has. It is the one with the latest deadline.
@@ -41,6 +43,7 @@ func preferRenewed(now int64, branches []Branch, results []Result, covered func(
 			if winner.branch != i && sooner && !f.removes(fingerprint) {
 				f.remove(fingerprint)
 				f.Rules.add(RuleRenewed)
+				f.earliest = min(cmp.Or(f.earliest, never), winner.at) // a lender keeps the entry that goes here: see inherit
 			}
 		}
 	}

@@ -99,6 +99,22 @@ func TestRenewalFromBeforeAHandoverFetchedItsKeyAgain(t *testing.T) {
 	}
 }
 
+// Process 1 was replaced in its drain. It lends the slot to its stand-in at 7000, and then returns with its file.
+func TestRenewalAtAStandInOutlivesTheLoanThatFollowsIt(t *testing.T) {
+	handedOver := History{Born: 1, Terms: []Term{{1, 5}}}.HandedOver(Handover{Term: Term{1, 5}, At: 7000})
+	standIn := Branch{History: Copies(Term{1, 4}, 5000).HeldBy(Term{2, 5}), Entries: 9, Missed: new(Missed), Live: true}
+	standIn.Changes.Renewals = []engine.Renewal{{Fingerprint: 7, At: 6000, Deadline: 20_000}}
+
+	merged, _ := Merge(7000, []Branch{{History: handedOver, Entries: 9}, standIn}, nil)
+	standIn.History = merged.HeldBy(Term{2, 6})
+	standIn.Missed = nil
+
+	_, results := Merge(9000, []Branch{{History: handedOver.LeftOver(7000), Entries: 9}, standIn}, nil)
+	if got := keysLeft(results[0]) + " " + keysLeft(results[1]); got != "-8 78" {
+		t.Errorf("got %q, want that the file loses key 7, which has its old deadline there", got)
+	}
+}
+
 func sample9() *Inventory {
 	r := sample8()
 	p := &r.Parts[0]
