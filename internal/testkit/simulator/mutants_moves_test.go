@@ -58,4 +58,28 @@ var moveMutants = []mutant{
 		pkg:   "../gateway/proxy",
 		test:  "TestKEYSListsEveryKeyOnceWhileANodeJoins",
 	},
+	{
+		name:    "unfetched copies keep what their owner has changed",
+		file:    "reconcile/unfetched.go",
+		right:   "if c.At >= u.Since {",
+		wrong:   "if false && c.At >= u.Since {",
+		script:  "freeze-during-a-return",
+		finding: "old",
+	},
+	{
+		name:    "a lender's file escapes the renewals from before its loan",
+		file:    "reconcile/renewals.go",
+		right:   "min(cmp.Or(f.earliest, never), winner.at)",
+		wrong:   "cmp.Or(f.earliest)",
+		script:  "cut-during-a-drain",
+		finding: "lost",
+	},
+	{
+		name:  "a node that drops its weight before it notices its standstill serves on",
+		file:  "handoff/absence.go",
+		right: "if !b.owning && b.losesDoubtedSlots() {",
+		wrong: "if false {",
+		pkg:   "handoff",
+		test:  "TestNodeThatLostAllSlotsBeforeItNoticedItsStandstillStopsServing",
+	},
 }

@@ -65,7 +65,7 @@ func runScripts(t *testing.T, paths []string) {
 				t.Error("the script has upset no return")
 			}
 			for _, a := range s { // these have conditions of their own, and a script would pass without them
-				if slices.Contains([]string{"away", "blackout", "reboot", "job", "trip", "swamp", "strand", "unplug", "outrun", "blip", "relapse", "forget"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
+				if slices.Contains([]string{"away", "stumble", "blackout", "reboot", "job", "trip", "swamp", "strand", "unplug", "outrun", "blip", "relapse", "forget"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
 					t.Errorf("%s did nothing", a)
 				}
 			}

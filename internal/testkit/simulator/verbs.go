@@ -39,6 +39,8 @@ var verbs = map[string]verb{
 
 	"comeback": {"NODE... [step=N] [after=DURATION] [kill=NODE] [term=NODE]", 1, (*world).comeBack},
 
+	"stumble": {"NODE [in=join|drain|return|rebirth] [rolling=yes] [step=N] [after=DURATION] [victim=NODE] [by=freeze|unplug|oneway|kill] [for=DURATION] [revoke=lag]", 1, (*world).stumble},
+
 	"backup":   {"NODE", 1, (*world).backUp},
 	"rollback": {"NODE", 1, (*world).rollBack},
 	"clone":    {"NODE NODE", 2, (*world).clone},

@@ -19,23 +19,29 @@ const (
 	// lifeSlack covers a renewal that a fault has undone. The one before it may have waited for a silent node.
 	lifeSlack = 2 * callWait
 
+	// countsInRound keeps the values that a counter reaches apart from those of later rounds.
+	countsInRound = 1000
+
 	sessionsOfAKind = 36
 	// restingSessions are enough for one in each round of a long act.
 	restingSessions = 240
 
 	renewIfHeld = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end return 0"
+
+	releaseIfHeld = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
 )
 
 // sessionKind says how a session is stored and renewed.
 type sessionKind int
 
 const (
-	byExpire sessionKind = iota // a string, with EXPIRE
-	byGetEx                     // a string, with GETEX
-	byScript                    // a lock, by a script that checks its holder
-	byField                     // a field of a hash, with HEXPIRE
-	resting                     // a string that is renewed once, so that no later call repairs its TTL
-	revoked                     // a token that ends just before the fault, of which its replica does not hear
+	byExpire  sessionKind = iota // a string, with EXPIRE
+	byGetEx                      // a string, with GETEX
+	byScript                     // a lock, by a script that checks its holder
+	byField                      // a field of a hash, with HEXPIRE
+	byCounter                    // a number that INCR changes, with EXPIRE
+	resting                      // a string that is renewed once, so that no later call repairs its TTL
+	revoked                      // a token that ends just before the fault, of which its replica does not hear
 )
 
 // session is what the application knows of one key.
@@ -67,7 +73,7 @@ func (w *world) newVisitors(entry *process) *visitors {
 			v.sessions = append(v.sessions, &session{name: name, kind: kind, life: life})
 		}
 	}
-	for _, kind := range []sessionKind{byExpire, byGetEx, byScript, byField} {
+	for _, kind := range []sessionKind{byExpire, byGetEx, byScript, byField, byCounter} {
 		add(kind, shortLife, sessionsOfAKind)
 		add(kind, longLife, sessionsOfAKind/2)
 	}
@@ -98,19 +104,31 @@ func secondsOf(d time.Duration) string { return strconv.Itoa(int(d.Seconds())) }
 
 // write gives sessions a value that they have not had.
 func (v *visitors) write(entry *process, sessions []*session) {
-	value := "v" + strconv.Itoa(v.rounds)
 	calls := v.call(entry, sessions, func(s *session) []string {
-		if s.kind == byField {
-			return []string{"HSETEX", s.name, "EX", secondsOf(s.life), "FIELDS", "1", "user", value}
+		if s.counts() {
+			count, _ := strconv.Atoi(s.value)
+			s.value = strconv.Itoa(count + 1)
+			return []string{"INCR", s.name}
 		}
-		return []string{"SET", s.name, value, "EX", secondsOf(s.life)}
+
+		s.value = strconv.Itoa(v.rounds * countsInRound)
+		if s.kind == byField {
+			return []string{"HSETEX", s.name, "EX", secondsOf(s.life), "FIELDS", "1", "user", s.value}
+		}
+		return []string{"SET", s.name, s.value, "EX", secondsOf(s.life)}
 	})
 
 	for i, s := range sessions {
-		s.value = value
-		s.deadline = calls[i].from.Add(s.life)
+		if calls[i].args[0] != "INCR" { // that leaves the TTL as it is
+			s.deadline = calls[i].from.Add(s.life)
+		}
 		s.unknown = !calls[i].ok()
 	}
+}
+
+// counts tells whether a session is a counter that is sure to exist. One that INCR made anew would have no TTL.
+func (s *session) counts() bool {
+	return s.kind == byCounter && s.value != "" && time.Until(s.deadline) > 2*lifeSlack
 }
 
 // end logs sessions out. With shorten, every second one has its TTL cut instead.
@@ -118,6 +136,9 @@ func (v *visitors) end(entry *process, sessions []*session, shorten bool) {
 	calls := v.call(entry, sessions, func(s *session) []string {
 		if shorten && slices.Index(sessions, s)%2 == 0 {
 			return []string{"EXPIRE", s.name, secondsOf(revokedLife)}
+		}
+		if s.kind == byScript {
+			return []string{"EVAL", releaseIfHeld, "1", s.name, s.value}
 		}
 		return []string{"DEL", s.name}
 	})
