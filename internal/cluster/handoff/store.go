@@ -76,6 +76,8 @@ type Import struct {
 	// Afresh says that the slot has been elsewhere, so that a window which is still open ends.
 	Afresh bool
 	Lent   bool // the source keeps what finds no room here
+	// Reserve says that it keeps all entries, until this node has settled them as its copies.
+	Reserve bool
 	// Saved: it does so for a restart, in its warm file.
 	Saved      bool
 	BackWithin time.Duration // if so, see RunnerOptions.ReturnWithin

@@ -85,6 +85,7 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		first := slices.MinFunc(other.Given, func(x, y Given) int { return cmp.Compare(x.At, y.At) })
 		h.notBefore(first.At + 1) // b has got the earlier ones with the branch
 	}
+	h.notBefore(other.repeatsUntil(b))
 	h.flushed = max(h.flushed, b.Brought.Met) // the host's earlier ones were not meant for a newcomer
 	return h
 }

@@ -78,6 +78,20 @@ func (b *Branch) takenAt(original *Branch) int64 {
 	return never
 }
 
+// repeatsUntil returns before when the changes in b are those that original has got with the slot; 0 if that is not certain.
+// A reserve that was never claimed takes over with its giver's log, since the owner may not have heard of that.
+func (b *Branch) repeatsUntil(original *Branch) int64 {
+	for _, g := range b.Gaps {
+		// Such a holder may have brought early changes from another side of a split.
+		foreign := func(t Term) bool { return t.Process != g.Successor && !original.Covers(t) }
+		if b.unfetchedIn(g, original) != nil && !slices.ContainsFunc(b.Terms, foreign) {
+			return g.At
+		}
+	}
+
+	return 0
+}
+
 // unfinishedOriginal returns the branch that had yet to fetch some copies of a gap, and what it says of them; else nil.
 func (b *Branch) unfinishedOriginal(g Gap, branches []Branch) (original *Branch, u *Unfetched) {
 	for i := range branches {
@@ -123,4 +137,21 @@ func (f *Result) keepUnfetched(original *Branch, u *Unfetched, spared map[uint32
 		}
 	}
 	f.Only = spared
+}
+
+// NeverServedBy is for a process that dropped out before it had opened a slot, and now gets it. The reserve that has taken
+// its place lacks no change, so it becomes an ordinary branch. Else it would give way to itself once that process has held it.
+func NeverServedBy(process uint64, branches []Branch) {
+	needless := func(g Gap) bool {
+		hasOriginal := slices.ContainsFunc(branches, func(o Branch) bool { return o.Covers(g.Holder) })
+
+		return g.Copied && g.Holder.Process == process && !g.Mixed && !g.Withheld && !hasOriginal
+	}
+
+	for i := range branches {
+		if b := &branches[i]; slices.ContainsFunc(b.Gaps, needless) {
+			b.History = b.Without(needless)
+			b.forgetBirth()
+		}
+	}
 }

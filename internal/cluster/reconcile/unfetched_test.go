@@ -51,6 +51,12 @@ func TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged(t *testing.T) {
 			c.History = c.With(crash)
 			o.Changes.Keys = setAt(7, 2000)
 		}, "78 78"},
+		{"an unclaimed reserve repeats a change of the giver", func(_, c *Branch) { c.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 2000}} }, "78 78"},
+		{"or an unlisted one", func(_, c *Branch) { c.Changes.Unlisted = 3100 }, "78 78"},
+		{"an early change may be from a third holder", func(_, c *Branch) {
+			c.History = c.HeldBy(Term{3, 1})
+			c.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 2000}}
+		}, "-8 78"},
 		{"its log is incomplete from before", func(o, _ *Branch) { o.Changes.Unlisted = 2999 }, "78 78"},
 		{"its log has overflowed", func(o, _ *Branch) { o.Changes.Unlisted = 3000 }, "78 --"},
 		{"it was flushed", func(o, _ *Branch) { o.Changes.Flushed = 2999 }, "78 --"},
@@ -98,6 +104,23 @@ func TestUnfetchedCopiesAreAsOldAsTheirEmptyOriginal(t *testing.T) {
 
 	if h, _ := Merge(9000, both, nil); h.Born != 1 {
 		t.Errorf("the merged branch was born at %d, want 1, or earlier changes elsewhere would not count against it", h.Born)
+	}
+}
+
+func TestReserveOfAProcessThatNeverServedDoesNotGiveWayToItself(t *testing.T) {
+	reserve := unfinishedOwnerAndCopies()[1:]
+	NeverServedBy(1, reserve)
+	h, _ := Merge(9000, reserve, nil)
+
+	h, results := Merge(10_000, []Branch{{History: h.HeldBy(Term{1, 9}), Entries: 9}}, nil)
+	if got := keysLeft(results[0]); got != "78" || h.Born != 1 {
+		t.Errorf("a later merge keeps %q, born at %d; want both keys, of unknown age", got, h.Born)
+	}
+
+	both := unfinishedOwnerAndCopies()
+	NeverServedBy(1, both)
+	if !both[1].HasCopies() {
+		t.Error("the copies have lost their mark beside their original, want them judged by it")
 	}
 }
 

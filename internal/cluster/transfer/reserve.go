@@ -108,6 +108,7 @@ func (t *Transfer) ForgetOrigin(slot uint16, keeper handoff.Peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	t.unfinished.settle(slot, keeper)
 	switch o := t.origins[slot]; {
 	case o == nil:
 	case o.Giver == keeper: // that comes when the move is over, and with it the backup

@@ -12,7 +12,7 @@ import (
 // which of them were not wanted (reconcile.Unfetched). So that is kept apart from the window.
 
 // unfinishedImports has the imports of each slot that are under way or were broken off. One is forgotten when it has
-// brought all entries, or when its slot is merged or leaves. It is not safe for concurrent use.
+// brought all entries and its reserve is settled, or when its slot is merged or leaves. It is not safe for concurrent use.
 type unfinishedImports struct {
 	bySlot map[uint16][]unfinishedImport
 }
@@ -22,11 +22,16 @@ type unfinishedImport struct {
 	keepers [2]handoff.Export
 	filter  reconcile.Filter
 	since   int64 // Window.listsFrom
+
+	fetched bool // all entries have come
+	// unsettled says that the giver has a reserve which is no ordinary copy yet. That may take over with the giver's
+	// own changes in its log, which must not count against the entries that were fetched from it.
+	unsettled bool
 }
 
 // begin notes an import, unless fingerprints cannot say what it refuses.
 func (u *unfinishedImports) begin(slot uint16, id *sieve, in *handoff.Import, since int64) {
-	next := unfinishedImport{id: id, filter: in.Filter, since: since}
+	next := unfinishedImport{id: id, filter: in.Filter, since: since, unsettled: in.Reserve}
 	next.keepers = [...]handoff.Export{in.From, {Peer: in.Backup.Peer, Ask: in.BackupAsk}}
 	if !in.Filter.NamesKeys() || len(u.bySlot[slot]) == reconcile.MaxUnfetched/len(next.keepers) {
 		return
@@ -38,9 +43,24 @@ func (u *unfinishedImports) begin(slot uint16, id *sieve, in *handoff.Import, si
 	u.bySlot[slot] = append(u.bySlot[slot], next)
 }
 
-// finish forgets one import.
+// finish notes that an import has brought all entries.
 func (u *unfinishedImports) finish(slot uint16, id *sieve) {
-	rest := slices.DeleteFunc(u.bySlot[slot], func(i unfinishedImport) bool { return i.id == id })
+	u.update(slot, func(i *unfinishedImport) { i.fetched = i.fetched || i.id == id })
+}
+
+// settle notes that a giver has no reserve of a slot any more.
+func (u *unfinishedImports) settle(slot uint16, giver handoff.Peer) {
+	u.update(slot, func(i *unfinishedImport) { i.unsettled = i.unsettled && i.keepers[0].Peer != giver })
+}
+
+// update changes the imports of a slot, and forgets those that are over.
+func (u *unfinishedImports) update(slot uint16, change func(*unfinishedImport)) {
+	all := u.bySlot[slot]
+	for i := range all {
+		change(&all[i])
+	}
+
+	rest := slices.DeleteFunc(all, func(i unfinishedImport) bool { return i.fetched && !i.unsettled })
 	if len(rest) == 0 {
 		u.forget(slot)
 	} else {

@@ -63,6 +63,28 @@ func TestAnImportIsRememberedUntilItHasBroughtAllEntries(t *testing.T) {
 	}
 }
 
+func TestAnImportFromAReserveIsRememberedUntilThatIsSettled(t *testing.T) {
+	in := handoff.Import{From: export(peer(0, 1), 5), Reserve: true}
+	id := new(sieve)
+	finish := func(u *unfinishedImports) { u.finish(9, id) }
+	settle := func(u *unfinishedImports) { u.settle(9, in.From.Peer) }
+
+	for _, steps := range [][2]func(*unfinishedImports){{finish, settle}, {settle, finish}} {
+		var u unfinishedImports
+		u.begin(9, id, &in, 100)
+
+		steps[0](&u)
+		if u.describe(9, 1) == nil {
+			t.Error("it is forgotten, want it kept until it is both fetched and settled")
+		}
+
+		steps[1](&u)
+		if u.bySlot != nil {
+			t.Errorf("%+v is left, want nothing", u.bySlot)
+		}
+	}
+}
+
 func TestAnUnfinishedImportNamesItsGiverAndItsBackup(t *testing.T) {
 	in := handoff.Import{From: export(peer(0, 1), 5), Backup: export(peer(2, 1), 99), BackupAsk: 6}
 	in.Filter.Changed = map[uint32]bool{7: true}

@@ -13,7 +13,7 @@ var moveMutants = []mutant{
 	{
 		name:    "an import is forgotten when its source is taken for dead",
 		file:    "transfer/transfer.go",
-		right:   "if tell || t.eng.Now() < w.listsFrom {",
+		right:   "if t.eng.Now() < w.listsFrom {",
 		wrong:   "if true {",
 		script:  "cut-during-a-long-join",
 		finding: "lost",
@@ -81,5 +81,21 @@ var moveMutants = []mutant{
 		wrong: "if false {",
 		pkg:   "handoff",
 		test:  "TestNodeThatLostAllSlotsBeforeItNoticedItsStandstillStopsServing",
+	},
+	{
+		name:  "an unclaimed reserve holds its giver's changes against the owner",
+		file:  "reconcile/horizon.go",
+		right: "h.notBefore(other.repeatsUntil(b))",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged",
+	},
+	{
+		name:  "the reserve of a process that never served gives way to itself",
+		file:  "reconcile/unfetched.go",
+		right: "b.History = b.Without(needless)",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestReserveOfAProcessThatNeverServedDoesNotGiveWayToItself",
 	},
 }
