@@ -7,7 +7,7 @@ var moveMutants = []mutant{
 		file:    "reconcile/yield.go",
 		right:   "b.unfinishedOriginal(g, branches); u != nil",
 		wrong:   "b.unfinishedOriginal(g, branches); false",
-		script:  "cut-during-a-return",
+		script:  "cut-during-a-join",
 		finding: "lost",
 	},
 	{
