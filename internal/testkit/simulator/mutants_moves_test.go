@@ -59,12 +59,12 @@ var moveMutants = []mutant{
 		test:  "TestKEYSListsEveryKeyOnceWhileANodeJoins",
 	},
 	{
-		name:    "unfetched copies keep what their owner has changed",
-		file:    "reconcile/unfetched.go",
-		right:   "if c.At >= u.Since {",
-		wrong:   "if false && c.At >= u.Since {",
-		script:  "freeze-during-a-return",
-		finding: "old",
+		name:  "unfetched copies keep what their owner has changed",
+		file:  "reconcile/unfetched.go",
+		right: "if c.At >= u.Since {",
+		wrong: "if false && c.At >= u.Since {",
+		pkg:   "reconcile",
+		test:  "TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged",
 	},
 	{
 		name:    "a lender's file escapes the renewals from before its loan",
