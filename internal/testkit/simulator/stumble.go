@@ -150,6 +150,9 @@ func (x *stumbling) fall() {
 	by := cmp.Or(x.options["by"], byUnplug)
 	lasts := w.duration(x.options["for"], replacedWithin)
 	name := x.victim.name
+	if by == byFreeze && x.options["in"] == inDrain && x.victim == x.mover { // freeze leaves a process alone that is ending
+		by = byUnplug
+	}
 
 	victims := w.responsive([]string{name})
 	if len(victims) > 0 && victims[0].node.Transfer().WindowsOpen() > 0 {
