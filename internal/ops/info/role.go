@@ -1,7 +1,7 @@
 package info
 
 import (
-	"net"
+	"strings"
 
 	"github.com/ringcache/ringcache/stats"
 )
@@ -35,11 +35,12 @@ func roleOf(s *stats.Node) (role string, replicas int, peers []Field) {
 	return "master", len(r.Targets), peers
 }
 
+// splitAddr gives an IPv6 host without its brackets, as Redis does.
 func splitAddr(addr string) (host, port string) {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
+	colon := strings.LastIndexByte(addr, ':')
+	if colon < 0 {
 		return addr, "0"
 	}
 
-	return host, port
+	return strings.Trim(addr[:colon], "[]"), addr[colon+1:]
 }
