@@ -22,7 +22,7 @@ import (
 //	name = 40 hex digits "-" 16 hex digits of Boot
 //	meta = version<<4|state(1) flags(1) [weight(8)] [progress(8)]
 //	       sequence(varint) port(2) [hostLen(1) host] zoneLen(1) zone
-//	       [oldWeight(4)] level(2) [term(4)]
+//	       [oldWeight(4)] level(2) [tagTerm(1) term(4)]
 //
 // Numbers are big-endian, floats exact (IEEE 754), so that every node computes
 // the same View. The most common values are flags. The gossip address comes
@@ -43,6 +43,9 @@ const (
 	flagEmpty        = 1 << 7 // see Options.Empty
 
 	weightParts = 1_000_000 // of the old weight
+
+	// tagTerm begins the term, since all flags are taken and a later release may append other fields.
+	tagTerm = 1
 
 	// reservedSequence leaves room for sequences up to 2^42, so that an entry
 	// which fits at Start still fits after any number of changes.
@@ -108,13 +111,13 @@ func appendMeta(dst []byte, m *topology.Member, gossipIP string) []byte {
 	return dst
 }
 
-// appendTerm follows the level. A later field needs the term before it, even if that is 0.
+// appendTerm follows the level.
 func appendTerm(meta []byte, m *topology.Member) []byte {
 	if m.Term == 0 {
 		return meta
 	}
 
-	return binary.BigEndian.AppendUint32(meta, m.Term)
+	return binary.BigEndian.AppendUint32(append(meta, tagTerm), m.Term)
 }
 
 // metaDegraded reports whether a node says in its metadata that it is degraded.
@@ -225,8 +228,8 @@ func decodeMeta(name, gossip string, b []byte) (entry, error) {
 		b = b[4:]
 	}
 	m.level = feature.OfGossip(b, flags&flagExtended != 0)
-	if len(b) >= 6 {
-		m.Term = binary.BigEndian.Uint32(b[2:])
+	if (len(b) >= 7) && (b[2] == tagTerm) {
+		m.Term = binary.BigEndian.Uint32(b[3:])
 	}
 	m.empty = flags&flagEmpty != 0
 	m.Member = m.Canonical()

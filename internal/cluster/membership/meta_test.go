@@ -38,7 +38,8 @@ func TestMetaRoundTrip(t *testing.T) {
 			t.Fatalf("%d bytes, limit %d", len(b), MaxMeta)
 		}
 		level := feature.Level(rapid.Uint16().Draw(t, "level"))
-		b = level.AppendGossip(b)
+		m.Term = rapid.Uint32().Draw(t, "term")
+		b = appendTerm(level.AppendGossip(b), &m)
 		got, err := decodeMeta(nodeName(m.ID, m.Boot), m.Gossip, append(b, "later fields"...))
 		if err != nil || got != (entry{Member: m, level: level}) {
 			t.Fatalf("got  %+v, %v\nwant %+v", got, err, m)

@@ -382,7 +382,6 @@ func cluster(s *stats.Node) []Field {
 	}
 	return slices.Concat([]Field{
 		field("cluster_enabled", enabled).exporter("redis_cluster_enabled"),
-		field("ringcache_unsharded", unsharded),
 		field("ringcache_state", m.State),
 		field("ringcache_presence", m.Presence),
 		field("ringcache_slots_opening", m.SlotsOpening).
@@ -439,6 +438,7 @@ func cluster(s *stats.Node) []Field {
 		field("ringcache_hits_per_second", decimal{m.HitsPerSec, 2}),
 		field("ringcache_misses_per_second", decimal{m.MissesPerSec, 2}),
 		field("ringcache_pins", m.Pins).metric("ringcache_pins", "Slots that are pinned."),
+		field("ringcache_unsharded", unsharded),
 		field("ringcache_changes", len(m.Changes)).
 			metric("ringcache_changes_running", "Changes that run at this node: slots and keys on their way, as RING CHANGES lists them."),
 	}, changes(m.Changes), condition(s))
