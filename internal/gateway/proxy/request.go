@@ -21,9 +21,9 @@ const (
 	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 	errOddMSet   = "ERR wrong number of arguments for 'mset' command"
 
-	errCrossSlotScript = errCrossSlot + "; a script runs on one node, so put a {hash tag} into the prefix of the keys that it uses; " +
-		"see docs/develop/frameworks.md#scripts-across-keys; " + orUnsharded
-	orUnsharded = "in an unsharded cluster any keys go together: docs/start/replace-sentinel.md"
+	errCrossSlotScript = errCrossSlot + "; a script runs on one node, so use " + unshardedCluster +
+		", or put a {hash tag} into the prefix of the keys that it uses; see docs/develop/frameworks.md#scripts-across-keys"
+	unshardedCluster = "an unsharded cluster (docs/start/replace-sentinel.md)"
 )
 
 // request is a command from its arrival to its reply.

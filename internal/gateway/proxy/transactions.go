@@ -26,7 +26,8 @@ const (
 
 const errCrossSlotExec = errCrossSlot + "; the proxy splits no transaction after WATCH, and by default only one that has nothing but reads, " +
 	"or nothing but unconditional writes, deletes and expiries; " +
-	"set split-transactions to all (then a transaction is atomic only per slot, and a retry may count twice), or give the keys one {hash tag}; " + orUnsharded
+	"set split-transactions to all (then a transaction is atomic only per slot, and a retry may count twice), " +
+	"use " + unshardedCluster + ", or give the keys one {hash tag}"
 
 func (p *Proxy) splitting() Splitting { return p.splitMode.Load().(Splitting) }
 
