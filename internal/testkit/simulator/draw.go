@@ -63,6 +63,7 @@ func Draw(seed uint64) Script {
 	if seed%18 == 0 {
 		d.drawAbsences()
 		d.addCompression(seed / 18)
+		d.addUnsharded(seed / 18)
 		return d.script
 	}
 
@@ -73,6 +74,7 @@ func Draw(seed uint64) Script {
 
 	if seed%18 == 1 && seed > 18 { // the first seeds are those of CI, whose unchecked share has a bound
 		d.drawStumbles()
+		d.addUnsharded(seed / 18)
 		return d.script
 	}
 

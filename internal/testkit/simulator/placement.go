@@ -1,7 +1,10 @@
 package simulator
 
 import (
+	"slices"
+
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/testkit/faulty"
 )
 
@@ -17,11 +20,18 @@ func (d *author) addPlacement(seed uint64) {
 	}
 }
 
+// addUnsharded makes every third script of a kind unsharded. It draws nothing either.
+func (d *author) addUnsharded(number uint64) {
+	if number%3 == 2 {
+		d.script[0].Options["placement"] = ring.NameUnsharded
+	}
+}
+
 // choosePlacement reads the option of the act cluster. w.mu is held.
 func (w *world) choosePlacement(a Act) {
 	w.placement = faulty.Placement(a.Options["placement"])
-	if w.placement != "" && w.placement != faulty.Panics && w.placement != faulty.Leaves {
-		w.tb.Fatalf("%s: placement is %q; allowed: %s, %s", a, w.placement, faulty.Panics, faulty.Leaves)
+	if !slices.Contains([]faulty.Placement{"", faulty.Panics, faulty.Leaves, ring.NameUnsharded}, w.placement) {
+		w.tb.Fatalf("%s: placement is %q; allowed: %s, %s, %s", a, w.placement, faulty.Panics, faulty.Leaves, ring.NameUnsharded)
 	}
 }
 
@@ -29,6 +39,10 @@ func (w *world) choosePlacement(a Act) {
 // comes and goes with that machine.
 func (w *world) placeFaultily(o *node.Options, m *machine) {
 	if w.placement == "" {
+		return
+	}
+	if w.placement == ring.NameUnsharded { // it is built in, and has no fault
+		o.Placement = ring.NameUnsharded
 		return
 	}
 

@@ -54,7 +54,8 @@ func (w *world) reportKey(k *key, kind, format string, args ...any) {
 
 // peek returns the value of a key in the memory of a process, in whatever role; "" if there is none.
 func peek(p *process, k *key) string {
-	tx := p.node.Engine().LockAny(k.slot)
+	eng := p.node.Engine()
+	tx := eng.LockAny(eng.Sharding.SlotString(k.name))
 	defer tx.Unlock()
 	tx.Select(dbkey.DB(k.db))
 	if k.isBitmap() {
