@@ -7,14 +7,16 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // A node is isolated when none of several members has answered for so long that they may do without it. If it has
 // clients it serves on. But they may be a mere health check, and the users come back with the network. So at the
 // first answer of a member, which lookout.go seeks, it makes the check of a secluded node.
 //
-// If a member's probe comes first, or the check has led nowhere, the node asks for its slots while it serves. Its old entries
-// must be out of reach before the members send their own clients to it. They take it back only after a probe, so the probe waits.
+// Its old entries must be out of reach before the members send their own clients to it. They take it back only after a probe, so
+// the first probe begins the check too: on a starved machine, it comes seconds before an answer. If the check has led nowhere,
+// the node asks for its slots while it serves, and probes wait for that.
 
 // probeHold bounds that wait, so that the node does not count as slow for it.
 const probeHold = timing.Slow - timing.Tick
@@ -30,9 +32,10 @@ const (
 type isolation struct {
 	stage   atomic.Uint32
 	began   atomic.Int64
-	since   atomic.Int64    // the last answer of a peer before it
-	begun   await.Signal    // wakes the lookout
-	changed await.Broadcast // the stage has moved on from probed
+	since   atomic.Int64                    // the last answer of a peer before it
+	prober  atomic.Pointer[topology.NodeID] // whose probe was the first in it; nil: none has come
+	begun   await.Signal                    // wakes the lookout
+	changed await.Broadcast                 // the stage has moved on from probed
 
 	// A check holds the node's clients up, so one that has led nowhere is not repeated for the same reason.
 	heardInVain atomic.Bool // peers answer, but none is a witness of the cut: a new node has come, say
@@ -53,6 +56,7 @@ func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 			i.since.Store(g.heard.Load())
 			i.heardInVain.Store(false)
 			i.apart.Store(false)
+			i.prober.Store(nil)
 			i.stage.Store(cutOff)
 			i.begun.Notify()
 		}
@@ -98,14 +102,17 @@ func (g *Gate) endIsolation() {
 	i.changed.Notify()
 }
 
-// Probed is called before a member's probe is answered. In an isolation it calls first, and then waits briefly for the recheck.
-func (g *Gate) Probed(ctx context.Context, first func()) {
+// Probed is called before a member's probe is answered. In an isolation it calls first, and then waits briefly for the check or the recheck.
+func (g *Gate) Probed(ctx context.Context, by topology.NodeID, first func()) {
 	i := &g.isolation
 	if g.secluded() { // no command reaches its entries
 		return
 	}
 
-	i.stage.CompareAndSwap(cutOff, probed)
+	if i.stage.CompareAndSwap(cutOff, probed) && !i.heardInVain.Load() {
+		i.prober.Store(&by)
+		g.checkAfterIsolation()
+	}
 	if i.stage.Load() != probed {
 		return
 	}
@@ -115,5 +122,12 @@ func (g *Gate) Probed(ctx context.Context, first func()) {
 
 	ctx, cancel := context.WithTimeout(ctx, probeHold)
 	defer cancel()
-	await.Until(ctx, i.changed.Changed, func() bool { return i.stage.Load() != probed })
+	await.Until(ctx, i.changed.Changed, func() bool { return (i.stage.Load() != probed) || g.secluded() })
+}
+
+// wasProbedBy tells whether a member is known to reach this node in its isolation.
+func (i *isolation) wasProbedBy(id topology.NodeID) bool {
+	prober := i.prober.Load()
+
+	return (i.stage.Load() == probed) && (prober != nil) && (*prober == id)
 }

@@ -159,11 +159,17 @@ func (w *Watch) askTenure(ctx context.Context, conn *respclient.Conn, since time
 
 // askUnlessSilent is the question after a cut, and gives a witness CheckWait to answer. One that answers the probes of
 // membership is only slow, or this node is, so it has until ctx ends: giving up on it would release commands to entries that may be old.
+// One that has only probed this node has until rejoinLimit, since the link may work just one way.
 func (w *Watch) askUnlessSilent(ctx context.Context, m topology.Member, since time.Time) testimony {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	limit := time.AfterFunc(CheckWait, func() {
+	wait := CheckWait
+	if w.gate.isolation.wasProbedBy(m.ID) {
+		wait = rejoinLimit
+	}
+
+	limit := time.AfterFunc(wait, func() {
 		if w.gate.Silent() || !w.seesAlive(m.ID) {
 			cancel()
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // running is a running gate of a node that suspects its two members.
@@ -116,7 +117,7 @@ func TestProbesOfOneWayCauseOneRecheck(t *testing.T) {
 		w := watch(t, findNobody)
 		for range 30 {
 			w.UseKeys()
-			w.Probed(t.Context(), func() {})
+			w.Probed(t.Context(), topology.NodeID{1}, func() {})
 			pass(time.Second)
 		}
 		if rechecks := w.rechecks.Load(); rechecks != 1 {

@@ -196,3 +196,30 @@ func TestLastSurvivorServesWithoutAPauseAndDialsLittle(t *testing.T) {
 		}
 	})
 }
+
+// On a starved machine, a member's probe gets through long before the node's own question is answered.
+func TestIsolatedNodeThatIsProbedWaitsForSlowWitnesses(t *testing.T) {
+	for _, lasts := range []time.Duration{20 * time.Second, 44 * time.Second, 71300 * time.Millisecond} {
+		t.Run(lasts.String(), func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				questions := slowQuestions{delay: 3 * time.Second}
+				u := newUnplugged(t, s, 3, questions.install)
+				_, stop := u.checkHealth(time.Second)
+				defer stop()
+
+				u.replaceZ(lasts)
+				questions.slowFor(12 * time.Second)
+				u.unblock()
+
+				// The members send their clients to z only once they have taken it back.
+				for began := time.Now(); s.Get("a").Node.View().Len() < 3; time.Sleep(10 * time.Millisecond) {
+					if time.Since(began) > time.Minute {
+						t.Fatal("want the members to take z back")
+					}
+				}
+
+				u.keepReading(map[string]func() (string, error){"GET": u.reader("z:7001", "GET|"+u.ofZ)})
+			})
+		})
+	}
+}
