@@ -16,8 +16,7 @@ func shareOneValue(t *testing.T, io string) {
 	const room = 2*size + size/2
 
 	value := strings.Repeat("v", size)
-	s, _ := start(t, Options{IO: io, Loops: 2, Handler: preferring{value: value}})
-	s.SetLedger(&fixedRoom{size: room})
+	s, _ := start(t, Options{IO: io, Loops: 2, Handler: preferring{value: value}, Ledger: &fixedRoom{size: room}})
 	s.SetHeadroom(size)
 
 	// Each has the start of its reply, so none waits for its turn.
