@@ -76,7 +76,7 @@ func TestProfileExplainsItsSurprises(t *testing.T) {
 }
 
 func TestManualListsTheProfile(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/operate/production.md")
+	page, err := os.ReadFile("../../../../docs/reference/profile.md")
 	if err != nil {
 		t.Fatal(err)
 	}
