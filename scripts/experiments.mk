@@ -4,7 +4,7 @@ RUNS ?= 1000
 SIZES ?=
 SETS ?= split kept soak locks
 
-.PHONY: results rivals bench-compress bench-eviction bench-hitratio
+.PHONY: results rivals bench-sentinel bench-compress bench-eviction bench-hitratio
 
 results: ## measure and save the manual's tables, in over two hours (ONLY='production flood' REDIS=PATH VALKEY=PATH TRIAL=1)
 	scripts/results.sh $(ONLY)
@@ -13,6 +13,11 @@ rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, bes
 	go build -C interop -o ../bin/ringcache-rivals ./rivals
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/rivals $(ARGS)
+
+bench-sentinel: $(if $(RINGCACHE),,build) ## a full unsharded cluster beside Valkey with Sentinel, through crashes and a restart (VALKEY=PATH RINGCACHE=PATH ARGS='-memory 64')
+	go build -C interop -o ../bin/ringcache-sentinel ./sentinel
+	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && \
+		exec bin/ringcache-sentinel -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" $(ARGS)
 
 bench-compress: build ## what compression saves and costs (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && records=$(or $(abspath $(RECORDS)),$$(scripts/records.sh)) && \

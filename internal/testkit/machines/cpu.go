@@ -2,6 +2,7 @@ package machines
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +28,29 @@ func (m *Cluster) Usage() procstat.Usage {
 	}
 
 	return total
+}
+
+// AllCPU returns the CPU of all servers, proxies and Sentinels that ever ran.
+func (m *Cluster) AllCPU() (time.Duration, error) {
+	total := m.Usage().CPU
+	for _, p := range m.proxies {
+		total += p.spent
+	}
+
+	servers := m.PIDs()
+	for _, p := range m.set.procs.List() {
+		if slices.Contains(servers, p.PID()) {
+			continue
+		}
+
+		usage, err := procstat.Read(p.PID())
+		if err != nil {
+			return 0, err
+		}
+		total += usage.CPU
+	}
+
+	return total, nil
 }
 
 // usage also works after the process has ended.

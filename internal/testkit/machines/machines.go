@@ -30,6 +30,8 @@ type Layout struct {
 	Replicas int
 	Memory   int64 // bytes on each machine, for entries and their copies
 	Single   bool  // the one machine has a server that is no member of a cluster
+	// Unsharded gives ring-cache that placement: one machine is the primary.
+	Unsharded bool
 
 	// Networked puts the machines on a Network, for which see Isolate. Their servers then want Password.
 	Networked bool
@@ -163,6 +165,21 @@ func (m *Cluster) Within(machine int, do func() error) error {
 // Owners returns the slot table.
 func (m *Cluster) Owners(ctx context.Context) (fleet.SlotTable, error) {
 	return m.set.ask.Slots(ctx, m.Addrs()[0])
+}
+
+// Primary returns the machine that has the keys of an unsharded cluster, or of a Watched one, once that has settled.
+func (m *Cluster) Primary(ctx context.Context) (int, error) {
+	servers, err := m.Servers(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	servers = slices.DeleteFunc(servers, func(s Server) bool { return s.Info["role"] != "master" })
+	if len(servers) != 1 {
+		return 0, fmt.Errorf("%d servers say that they are the primary", len(servers))
+	}
+
+	return slices.IndexFunc(m.placed, func(nodes []node) bool { return nodes[0].addr == servers[0].Addr }), nil
 }
 
 // PIDs returns the process IDs of the running servers.

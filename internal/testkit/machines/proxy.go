@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
@@ -42,6 +43,11 @@ func (m *Cluster) StartProxyOn(ctx context.Context, machine int, p Proxy) error 
 	spec = m.set.network.On(machine, spec)
 	spec.NoWait = true
 
+	return m.startBeside(ctx, machine, spec)
+}
+
+// startBeside runs a machine's one process that is no server.
+func (m *Cluster) startBeside(ctx context.Context, machine int, spec proc.Spec) (err error) {
 	own := &machineProxy{start: func(ctx context.Context) (*proc.Process, error) { return m.set.procs.Start(ctx, spec) }}
 	if own.proc, err = own.start(ctx); err != nil {
 		return err
@@ -71,11 +77,12 @@ func (m *Cluster) proxySpec(p Proxy, logName string) (proc.Spec, error) {
 	}, err
 }
 
-// machineProxy is the proxy on a machine. Its methods do nothing if it is nil.
+// machineProxy is the proxy on a machine, or its Sentinel. Its methods do nothing if it is nil.
 type machineProxy struct {
 	start func(context.Context) (*proc.Process, error)
 	proc  *proc.Process
 	brake brake
+	spent time.Duration // the CPU of its processes that have lost their power
 }
 
 func (p *machineProxy) strike(f Fault) {
@@ -85,6 +92,7 @@ func (p *machineProxy) strike(f Fault) {
 		p.brake.hold(p.proc)
 	case f == PowerLoss:
 		p.proc.Kill()
+		p.spent += p.proc.Ended().UserTime() + p.proc.Ended().SystemTime()
 	}
 }
 

@@ -57,6 +57,9 @@ func (o ringOperator) launch(ctx context.Context, n node, seeds []string) error 
 
 	// The machines share a disk and memory.
 	own := []string{"--data-dir", n.dir, "--max-memory", strconv.FormatInt(l.Memory, 10)}
+	if l.Unsharded {
+		own = append(own, "--placement", "unsharded")
+	}
 
 	return o.m.set.run(ctx, n, l.Binary, slices.Concat(args, own, l.Flags))
 }
@@ -96,7 +99,7 @@ func (o ringOperator) settled(ctx context.Context) error {
 		return err
 	}
 
-	return o.m.set.ask.Settled(ctx, fleet.Nodes{Addrs: o.m.Addrs()})
+	return o.m.set.ask.Settled(ctx, fleet.Nodes{Addrs: o.m.Addrs(), Spares: o.m.layout.Unsharded})
 }
 
 func (o ringOperator) patience() time.Duration { return cmp.Or(o.m.layout.Patience, MoveLimit) }
