@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -78,16 +77,15 @@ func (f *cluster) waited() (sum int) {
 // The programs of the manual run as they stand, but for the port.
 func TestExamplesOfProtectYourDatabase(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/develop/protect.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	f := newCluster(t, "")
 	_, port, _ := net.SplitHostPort(f.add("--single").Addr)
 	f.protect("page:* collapse=30s early=on") // long enough for a busy machine
 	for language, name := range map[string]string{"python": "example.py", "js": "example.js", "php": "example.php"} {
 		t.Run(language, func(t *testing.T) {
-			source := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(page)[1]
+			source, err := os.ReadFile("../examples/stampede/" + name)
+			if err != nil {
+				t.Fatal(err)
+			}
 			path, before := filepath.Join(t.TempDir(), name), f.waited()
 			if err := os.WriteFile(path, []byte(strings.ReplaceAll(string(source), "6379", port)), 0o600); err != nil {
 				t.Fatal(err)

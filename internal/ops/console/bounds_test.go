@@ -93,8 +93,8 @@ func TestSize(t *testing.T) {
 }
 
 func TestTheManualGivesTheRoles(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/operate/monitoring.md")
+	text, err := os.ReadFile("../../../docs/reference/console.md")
 	if err != nil || !strings.Contains(string(text), Viewer) || !strings.Contains(string(text), Operator) {
-		t.Errorf("docs/operate/monitoring.md lacks the rules of a role: %v", err)
+		t.Errorf("docs/reference/console.md lacks the rules of a role: %v", err)
 	}
 }

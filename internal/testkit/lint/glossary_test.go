@@ -14,6 +14,8 @@ const (
 	termsHead   = "| term | meaning |\n|---|---|\n"
 
 	glossaryPage = "docs/reference/glossary.md"
+	// codeTermsPage is the glossary's second half, for those who read the source.
+	codeTermsPage = "docs/internals/terms.md"
 )
 
 // termsOf returns the first cells of all tables of terms on a page. A list counts word by word.
@@ -33,13 +35,13 @@ func termsOf(page string) (terms []string) {
 // CheckGlossary bounds the glossary, and finds terms that it and the design
 // pages define twice.
 func CheckGlossary(pages map[string]string) (faults []Fault) {
-	if n := len(termsOf(pages[glossaryPage])); n == 0 || n > maxGlossary {
+	if n := len(termsOf(pages[glossaryPage])) + len(termsOf(pages[codeTermsPage])); n == 0 || n > maxGlossary {
 		faults = append(faults, Fault{glossaryPage, "glossary", fmt.Sprintf("has %d terms, allowed 1 to %d", n, maxGlossary),
 			"a word that only one package needs goes into its DESIGN.md"})
 	}
 	definedIn := map[string]string{}
 	for _, path := range slices.Sorted(maps.Keys(pages)) {
-		if path != glossaryPage && !strings.HasSuffix(path, "DESIGN.md") {
+		if path != glossaryPage && path != codeTermsPage && !strings.HasSuffix(path, "DESIGN.md") {
 			continue
 		}
 		for _, term := range termsOf(pages[path]) {

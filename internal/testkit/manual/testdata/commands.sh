@@ -77,7 +77,7 @@ page docs/operate/sizing.md
 run 'cluster memory'
 has_headings
 
-page docs/operate/security.md
+page docs/reference/networking.md
 send 'ACL SETUSER shop'
 as_shop() { redis-cli -p 7001 --user shop --pass secret --no-auth-warning "$@"; }
 prints NOPERM as_shop dbsize

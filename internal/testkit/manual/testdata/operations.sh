@@ -37,10 +37,11 @@ run '> RING PIN' 41 "$(ringcache cluster events -o json | jq '.[-1].id')"
 says OK 'id.[0-9]+' at_ms kind pins
 healthy 3
 prints 10.0.0.1:7001 owner 5798
-page docs/operate/operations.md
+page docs/reference/cluster-changes.md
 run 'migrate pause'
 prints '^true$' sh -c "ringcache cluster nodes -o json | jq 'all(.figures | .keys_limit == 20000 and (.paused | not))'"
 
+page docs/operate/operations.md
 run 'cluster restart --check'
 shows
 says '3 of 3 members have restarted in place'
@@ -66,9 +67,10 @@ page docs/operate/monitoring.md
 run 'ringcache top --addr'
 says NODE 10.0.0.3:7001
 
-page docs/operate/operations.md
+page docs/reference/cluster-changes.md
 run 'cluster weight 10'
 prints '^2$' sh -c "ringcache cluster nodes -o json | jq 'max_by(.slots).weight'"
+page docs/operate/operations.md
 run 'cluster drain'
 shows
 healthy 2

@@ -20,6 +20,6 @@ says 'page:\* caused' "ringcache protect rule set 'page:"
 run '# applies on all nodes'
 prints 'page:\* +collapse=500ms early=on' ringcache protect rule list
 
-# The programs of this page run in interop/protect_test.go.
+# The programs that this page links to run in interop/protect_test.go.
 run 'collapse=2s'
 prints 'page:\* +collapse=2s early=on' ringcache protect rule list
