@@ -9,7 +9,7 @@ import (
 
 var (
 	// pagesWithCommits are those whose readers must tell the unnumbered releases apart.
-	pagesWithCommits = []string{"docs/reference/earlier-releases.md", "docs/reference/formats.md"}
+	pagesWithCommits = []string{"docs/reference/earlier-releases.md", "docs/internals/unnumbered-releases.md", "docs/reference/formats.md"}
 
 	indentedCode = regexp.MustCompile(`(?m)^    .*$`)
 	hexWord      = regexp.MustCompile(`\b[0-9a-f]{7,40}\b`)
