@@ -17,6 +17,8 @@ import (
 const (
 	binary  = "../bin/ringcache"
 	speedup = 30 // divides every duration in the rules
+
+	unsharded = "--placement unsharded --profile production --replicas 2"
 )
 
 // drills cause the fault of each alert.
@@ -84,6 +86,12 @@ var drills = map[string]func(*cluster){
 		c.join("--replicas 1 --after-crash fade")
 		c.load("--size 100000 --reads 70 --rate 50")
 	},
+	"RingCacheNoReplica": func(c *cluster) {
+		c.start(unsharded)
+		replica := c.standBy(1)
+		check(c.t, os.Remove(c.targetFile(replica.Addr)))
+		check(c.t, replica.Term(c.t.Context(), time.Minute))
+	},
 	"RingCacheTwinUnheard": func(c *cluster) {
 		const secret = "--link-secret between-the-two-clusters"
 		west := &cluster{prometheus: c.prometheus, t: c.t, job: "west"}
@@ -135,12 +143,32 @@ func TestAlertDrills(t *testing.T) {
 				t.Errorf("a join and a drain raised %s", fired)
 			}
 		})
+		t.Run("unsharded", func(t *testing.T) {
+			t.Parallel()
+			c := &cluster{prometheus: p, t: t, job: "unsharded"}
+			c.start(unsharded)
+			c.standBy(1)
+			c.standBy(2)
+			c.load("--size 20000 --reads 100") // more than fits
+
+			// The first node was alone at first, so only what fires from then on counts.
+			c.await(`ringcache_complete_replicas{job="$job"} offset 45s == 2`)
+			if fired := p.query(t, `last_over_time(ALERTS{job="unsharded",alertname!~"RingCache(SlowCommands|MemoryTooSmall)",alertstate="firing"}[40s])`); len(fired) > 0 {
+				t.Errorf("a full primary with two replicas raised %s", fired)
+			}
+
+			limit := regexp.MustCompile(`sum\(ringcache_memory_limit_bytes.*\)`).FindString(strings.Join(dashboardQueries(t), "\n"))
+			c.await(fmt.Sprint(limit, " == ", 16<<20))
+		})
 	})
 	t.Run("dashboard", func(t *testing.T) {
 		for _, q := range dashboardQueries(t) {
 			job := "healthy"
 			if strings.Contains(q, "ALERTS") || strings.Contains(q, "members_lost") {
 				job = "RingCacheNodeLost"
+			}
+			if strings.Contains(q, "complete_replicas") {
+				job = "unsharded"
 			}
 			q = strings.NewReplacer("$job", job, "$instance", ".*", "$__rate_interval", "4s").Replace(q)
 			if len(p.query(t, "max_over_time(("+q+")[30m:500ms]) >= 0")) == 0 {
@@ -225,6 +253,13 @@ func (c *cluster) start(flags string) *proc.Process {
 func (c *cluster) join(flags string) *proc.Process {
 	p := c.start("--seeds " + c.first + " " + flags)
 	c.await(`max(ringcache_changes_running{job="$job"}) == 0 and min(ringcache_owners{job="$job"}) == count(up{job="$job"})`)
+	return p
+}
+
+// standBy adds a node to an unsharded cluster, which then has so many complete replicas.
+func (c *cluster) standBy(replicas int) *proc.Process {
+	p := c.start("--seeds " + c.first + " " + unsharded)
+	c.await(fmt.Sprint(`ringcache_complete_replicas{job="$job"} == `, replicas))
 	return p
 }
 

@@ -191,6 +191,22 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{alertname="RingCacheCopiesMissing",job="bad"}', value: 2}]
 
+  - name: RingCacheNoReplica
+    interval: 1m
+    input_series:
+      - {series: 'ringcache_complete_replicas{job="bad",instance="a"}', values: 1x20 0x10}
+      - {series: 'ringcache_complete_replicas{job="fine",instance="a"}', values: 1x26 stale}
+      - {series: 'ringcache_complete_replicas{job="fine",instance="taken over"}', values: _x27 0x4}
+      # A replica that answers some reads evicts and misses as its primary does.
+      - {series: 'redis_instance_info{job="fine",instance="b",role="slave"}', values: 1+0x30}
+      - {series: 'ringcache_evicted_keys_total{job="fine",instance="b"}', values: 0+600x30}
+      - {series: 'ringcache_hits_total{job="fine",instance="b"}', values: 0+1x30}
+      - {series: 'ringcache_misses_total{job="fine",instance="b"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="RingCacheNoReplica",job="bad"}', value: 1}]
+
   - name: RingCacheCertificateExpires
     interval: 1m
     input_series:

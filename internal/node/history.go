@@ -39,7 +39,7 @@ func (n wiring) openHistory(faults *extension.Reporter) service.Service {
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
 		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
 		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login, OwnCode: faults.Faults,
-		Waiting: h.waiting, Unsharded: n.o.Unsharded()})
+		Waiting: h.waiting, Standbys: h.standbys, Unsharded: n.o.Unsharded()})
 
 	return h
 }
@@ -90,6 +90,24 @@ func (h historian) waiting() diagnose.Waiting {
 	}
 
 	return diagnose.Waiting{For: controlapi.AddrIn(h.n.View(), wait.Member), SinceMS: wait.SinceMS}
+}
+
+// standbys is nil unless this node is the primary of an unsharded cluster.
+func (h historian) standbys() *diagnose.Standbys {
+	if !h.n.o.Unsharded() || !h.n.eng.Serving(0) {
+		return nil
+	}
+
+	told := new(diagnose.Standbys)
+	for _, t := range h.n.copies.replicationStats().Targets {
+		if (t.Slots > 0) && (t.Complete == t.Slots) {
+			told.Complete = append(told.Complete, t.Addr)
+		} else {
+			told.Filling = append(told.Filling, t.Addr)
+		}
+	}
+
+	return told
 }
 
 func (h historian) fading() controlapi.Fading {

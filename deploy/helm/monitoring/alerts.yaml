@@ -69,11 +69,12 @@ groups:
         expr: |
           rate(ringcache_evicted_keys_total[5m]) > 1
           and rate(ringcache_hits_total[5m]) < 4 * rate(ringcache_misses_total[5m])
+          unless on (job, instance) redis_instance_info{role="slave"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} evicts keys and hits less than 80% of its reads"
-          description: "Raise max-memory or add a node. `ringcache cluster plan add` shows the effect."
+          description: "Raise max-memory, or add a node if the cluster is sharded. `ringcache cluster plan add` shows the effect."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachememorytoosmall
 
       - alert: RingCacheOutOfMemory
@@ -82,7 +83,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses writes for lack of memory"
-          description: "Raise the limit with `CONFIG SET maxmemory`, add a node, or choose a policy that evicts."
+          description: "Raise the limit with `CONFIG SET maxmemory`, add a node if the cluster is sharded, or choose a policy that evicts."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcacheoutofmemory
 
       - alert: RingCacheValuesRefused
@@ -150,6 +151,15 @@ groups:
           summary: "Only {{ $value | humanizePercentage }} of what {{ $labels.instance }} serves has a copy"
           description: "Set after-crash to keep, or full nodes keep no copies. If it is set, raise replica-memory or add memory."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachecopiesmissing
+
+      - alert: RingCacheNoReplica
+        expr: max by (job) (ringcache_complete_replicas) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The primary of {{ $labels.job }} has no complete replica, so its crash could lose all keys"
+          description: "`ringcache top` shows each node's role. Start the missing node, or set replicas above 0. Postpone restarts."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachenoreplica
 
       - alert: RingCacheTwinUnheard
         expr: max by (job, link) (ringcache_link_heard_seconds) > 15

@@ -8,7 +8,12 @@ import (
 
 // sizing answers MEMORY.
 func (s *Service) sizing() controlapi.Sizing {
-	return controlapi.SumCurves(curveTopic.Gather(s.o.Members, peer.None{}))
+	all := controlapi.SumCurves(curveTopic.Gather(s.o.Members, peer.None{}))
+	if v := s.node.View(); v.Unsharded() && (v.Owner(0) >= 0) {
+		return all.OfPrimary(v.OwnerID(0).String())
+	}
+
+	return all
 }
 
 // ownCurve is this node's miss-ratio curve.

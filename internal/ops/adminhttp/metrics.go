@@ -149,6 +149,7 @@ func labelled(s *stats.Node) []family {
 			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Evicted })},
 		{"ringcache_replica_missing_slots", gauge, "Replicas of this node's slots that are not complete at other nodes.", single(missing)},
 		{"ringcache_replica_lag_seconds", gauge, "Age of the oldest change that a replica has not acknowledged.", single(seconds(lag))},
+		{"ringcache_complete_replicas", gauge, "Nodes that hold a complete replica. Only the primary of an unsharded cluster has it.", completeReplicas(s)},
 		{"ringcache_change_slots", gauge, "Slots of the changes of a kind that run.",
 			sumBy("kind", changes, func(c stats.Change) (string, int) { return c.Kind, c.Slots })},
 		{"ringcache_change_slots_done", gauge, "Of these, slots that are done.",
@@ -173,6 +174,22 @@ func labelled(s *stats.Node) []family {
 		{"redis_config_maxmemory", gauge, "", single(s.Memory.Limit)},
 		{"redis_config_maxclients", gauge, "", single(s.Clients.Limit)},
 	}
+}
+
+// completeReplicas has no sample where 0 would be no fault, so that an alert needs no further condition.
+func completeReplicas(s *stats.Node) series {
+	if !s.Server.Unsharded || (s.Replication.Primary != "") {
+		return series{}
+	}
+
+	complete := 0
+	for _, t := range s.Replication.Targets {
+		if (t.Slots > 0) && (t.Complete == t.Slots) {
+			complete++
+		}
+	}
+
+	return single(complete)
 }
 
 // seconds has the precision of INFO.

@@ -49,6 +49,8 @@ type Options struct {
 	OwnCode func() diagnose.OwnCode
 	// Waiting returns the value of diagnose.Status.Waiting. It may be nil.
 	Waiting func() diagnose.Waiting
+	// Standbys returns a new value of diagnose.Status.Standbys, without its time. It may be nil.
+	Standbys func() *diagnose.Standbys
 	// ExpectedMembers returns the fields of diagnose.Expected. It may be nil.
 	ExpectedMembers func() (members int, sinceMS int64)
 	// Login returns the value of diagnose.Status.Login. It may be nil.
@@ -75,6 +77,7 @@ type Service struct {
 	live     chan *viewer // each holds one, which belongs to whoever has taken it
 	past     chan *viewer
 	camera   camera
+	standbys standbyWatch
 	happened atomic.Int32 // rows that have yet to take snapshots because of an event
 
 	mu              sync.Mutex
@@ -107,6 +110,9 @@ func (s *Service) Run() {
 	at, noticed := s.o.Now(), map[event.Code]int64{}
 	for await.Sleep(s.ctx, time.Duration(second-s.o.Now()%second)*time.Millisecond) {
 		now := s.o.Now()
+		if s.o.Standbys != nil {
+			s.standbys.note(s.o.Standbys(), now)
+		}
 		if now%second <= onTime {
 			now -= now % second
 		}

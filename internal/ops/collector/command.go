@@ -161,7 +161,11 @@ func (s *Service) readNode(name string, q query) (*reply, error) {
 func (s *Service) curves(sel selection) ([]byte, error) {
 	q := query{From: sel.since, To: sel.until, Step: diagnose.StepFor(sel.since, sel.until)}
 	of := func(r *reply) []diagnose.Curve {
-		return diagnose.Curves(r.Source, history.Decode(r.Rows), q.From, q.To)
+		rows := history.Decode(r.Rows)
+		if s.o.Unsharded && (sel.node == "") {
+			rows = diagnose.ForUnshardedSum(rows)
+		}
+		return diagnose.Curves(r.Source, rows, q.From, q.To)
 	}
 	if sel.node != "" {
 		r, err := s.readNode(sel.node, q)

@@ -63,6 +63,7 @@ func (s *Service) status() diagnose.Status {
 	st := diagnose.Status{Changes: s.o.Changes(), StartedMS: s.started, Version: s.o.Version, AfterCrash: s.o.AfterCrash}
 	st.Replicas = new(s.o.Replicas)
 	st.ReplicaMemory = s.o.ReplicaMemory
+	st.Standbys = s.standbys.latest.Load()
 	if s.o.CustomNames != nil {
 		st.Policy, st.Placement = s.o.CustomNames()
 	}

@@ -137,6 +137,9 @@ type Status struct {
 	// Waiting is missing up to release 0.2.0.
 	Waiting Waiting `json:"waiting,omitzero"`
 
+	// Standbys is nil unless the member is the primary of an unsharded cluster.
+	Standbys *Standbys `json:"standbys,omitempty"`
+
 	// Both are missing up to release 31a23990.
 	Replicas      *int    `json:"replicas,omitempty"`
 	ReplicaMemory float64 `json:"replica_memory,omitempty"` // a fraction; 0 where it does not apply

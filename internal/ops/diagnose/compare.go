@@ -90,12 +90,13 @@ func (m *member) daysLeft(part float64) float64 {
 }
 
 func (s *draft) capacity() Capacity {
-	c, n := Capacity{Days: -1}, int64(len(s.live))
+	holders := s.keyHolders()
+	c, n := Capacity{Days: -1}, int64(len(holders))
 	if n == 0 {
 		return c
 	}
-	first, part, used := s.live[0], share(n, n+1), share(s.Total.Memory, s.Total.MemoryLimit)
-	for _, m := range s.live {
+	first, part, used := holders[0], share(n, n+1), share(s.Total.Memory, s.Total.MemoryLimit)
+	for _, m := range holders {
 		c.BytesPerDay += m.growth
 		if m.daysLeft(1) < first.daysLeft(1) {
 			first = m
@@ -123,7 +124,7 @@ func (s *draft) capacity() Capacity {
 }
 
 func (s *draft) fullMembers() (n int) {
-	for _, m := range s.live {
+	for _, m := range s.keyHolders() {
 		if m.full() {
 			n++
 		}

@@ -120,6 +120,8 @@ func (s *draft) aftermath(death *sighting) Words {
 	t := s.tollOf(death)
 
 	switch {
+	case s.unsharded && (t.endMS > 0) && (t.had == 0):
+		return say("It served no keys, so none are lost with it.", "它没有承担任何键，因此没有键随之丢失。")
 	case s.replicas == 0 && !t.counted:
 		return say("The cache refills by itself. With the settings replicas: 1 and after-crash: keep, replicas would have taken over.",
 			"缓存会自行回填。设置 replicas: 1 和 after-crash: keep 后，副本可接替这些键。")

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
@@ -77,6 +78,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s.expected = st.Expected
 	s.findMembers(st.Members)
 	s.readStatus()
+	s.assignRoles()
 	s.readReplication()
 	s.Links, s.Fading, s.Losses = s.links(), s.fading(), s.losses()
 	// The cluster's bands get only the seconds that every prompt member has sent. A sum that lacks one
@@ -154,7 +156,7 @@ func (s *draft) findMembers(today []Member) {
 		s.live, s.ClockMS = append(s.live, m), max(s.ClockMS, m.clock.Error)
 		for i := history.Commands; i < history.NumSeries; i++ {
 			v := int64(math.Round(m.last.Value(i)))
-			if s.isReplica(m) && ((i == history.Memory) || (i == history.MemoryLimit)) { // it is no further room for keys
+			if s.isReplica(m) && slices.Contains(primaryOnly, i) {
 				continue
 			}
 			if worstCounts(i) {
@@ -166,9 +168,6 @@ func (s *draft) findMembers(today []Member) {
 	}
 	s.Total = figuresOf(&sum)
 }
-
-// isReplica tells whether a member of an unsharded cluster has no keys of its own.
-func (s *draft) isReplica(m *member) bool { return s.unsharded && (m.Figures.Slots == 0) }
 
 // readStatus takes in what the members say of themselves.
 func (s *draft) readStatus() {

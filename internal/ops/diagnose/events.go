@@ -223,7 +223,7 @@ func (s *draft) awaitFirstSlots(r *ChangeSummary) bool {
 	if m == nil || m.SeenMS <= r.BeganMS {
 		return false
 	}
-	if m.Weight == 0 && m.present {
+	if (m.Weight == 0 && m.present) || s.unsharded { // there a node joins as a replica
 		return true
 	}
 

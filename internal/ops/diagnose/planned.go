@@ -30,7 +30,7 @@ func stopped(s *draft, m *member) *Finding {
 		f.Level = Info
 	}
 
-	return f.detail(say("The other nodes serve its slots, with less memory in all.", "其他节点已接管它的槽，但总内存变少了。")).
+	return f.detail(s.withFewer(say("The other nodes serve its slots, with less memory in all.", "其他节点已接管它的槽，但总内存变少了。"))).
 		step(say("On {0}, read why it does not start.", "在 {0} 上查看未能启动的原因。", m.Addr), s.systemd("journalctl -u ringcache -n 50")).
 		step(s.ifGoneForGood(m))
 }

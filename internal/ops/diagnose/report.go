@@ -134,6 +134,11 @@ type Member struct {
 	// Dismissed says of one that is out that nobody awaits it: it is forgotten, or another has taken its place.
 	Dismissed bool `json:"dismissed,omitempty"`
 
+	// Role is controlapi.RolePrimary or RoleReplica in an unsharded cluster. Replica says how much one of the latter
+	// holds, if the primary has told.
+	Role    string `json:"role,omitempty"`
+	Replica string `json:"replica,omitempty"`
+
 	// See Status for these.
 	Policy    string `json:"policy,omitempty"`
 	Placement string `json:"placement,omitempty"`

@@ -65,6 +65,7 @@ var rules = []rule{
 	{name: "policy", member: policyPanics},
 	{name: stoppedRule, member: stopped, gone: true},
 	{name: tooFewRule, cluster: tooFew},
+	{name: noReplicaRule, member: noReplica},
 	{name: unsupportedRule, cluster: unsupported},
 	{name: "replicas", member: replicasDiffer},
 	{name: "uncopied", member: uncopied},
@@ -93,6 +94,7 @@ func (s *draft) judge() {
 		if f == nil {
 			continue
 		}
+		s.fitToOnePrimary(f)
 		s.fitSteps(f)
 		f.Rule = r.name
 		if r.aside {

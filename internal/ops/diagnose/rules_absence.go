@@ -59,6 +59,10 @@ func silent(s *draft, m *member) *Finding {
 	}
 	f := finding(Critical, s.failure(m).AtMS, say("does not answer", "没有响应"))
 	s.whyGone(f, m, &m.last, m.Symptom)
+	if s.wasReplica(m) {
+		f.Level = Warning
+		return f.detail(say("It is a replica, so the primary goes on serving all keys.", "它是副本节点，主节点仍在服务所有键。"))
+	}
 	return s.withDatabase(f).detail(say("Requests for its slots fail until it answers or the others take over.", "在它恢复或被其他节点接管之前，发往其槽的请求会失败。"))
 }
 
@@ -75,7 +79,10 @@ func out(s *draft, m *member) *Finding {
 	}
 	f := finding(Critical, s.failure(m).AtMS, say("is out", "已下线"))
 	s.whyGone(f, m, &m.last, m.exit.Cause)
-	if s.Total.Slots >= ring.Slots {
+	if s.wasReplica(m) && (s.Total.Slots >= ring.Slots) {
+		f.Level = Warning
+		f.detail(say("It was a replica, so the primary goes on serving all keys.", "它曾是副本节点，主节点仍在服务所有键。"))
+	} else if s.Total.Slots >= ring.Slots {
 		f.detail(say("All slots are served again.", "所有槽均已恢复服务。"))
 	} else if !slices.ContainsFunc(s.all, func(o *member) bool { return o.present && o.Old }) {
 		f.detail(say("{0} slots are not served yet.", "还有 {0} 个槽未恢复服务。", number(ring.Slots-s.Total.Slots)))

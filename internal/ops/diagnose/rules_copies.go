@@ -49,7 +49,7 @@ func (s *draft) mayAdviseKeep() bool { return s.copiesFade() && len(s.Links) == 
 
 func uncopied(s *draft, m *member) *Finding {
 	c := copiesOf(&m.last)
-	if !exposed(c) || len(s.Changes) > 0 {
+	if !exposed(c) || len(s.Changes) > 0 || (s.unsharded && s.has(m)) {
 		return nil
 	}
 	for r := range m.track.Rows(m.SeenMS-poorlyFor, m.SeenMS) {
@@ -67,7 +67,7 @@ func uncopied(s *draft, m *member) *Finding {
 	}
 
 	switch {
-	case len(s.all) == 1:
+	case len(s.all) == 1, s.unsharded && (len(s.live) == 1):
 		return f.step(say("Add a node to hold them, or set replicas to 0 if this one stays alone.",
 			"请增加一个节点来存放副本；若只运行这一个节点，请将 replicas 设为 0。"), "")
 	case !slices.ContainsFunc(s.live, (*member).full):

@@ -55,7 +55,7 @@ func tooFew(s *draft) *Finding {
 
 	present := s.expected.Members - s.lacking()
 	return finding(Warning, since, say("Only {0} of {1} expected nodes are members", "预期 {1} 个节点，目前只有 {0} 个成员", present, s.expected.Members)).
-		detail(say("They serve all slots, with less memory in all.", "它们承担了所有槽，但总内存变少了。")).
+		detail(s.withFewer(say("They serve all slots, with less memory in all.", "它们承担了所有槽，但总内存变少了。"))).
 		step(say("Find the node that does not start or join, such as a pod that stays Pending.", "找出未能启动或加入的节点，例如一直处于 Pending 的 Pod。"), s.ringcache("cluster nodes")).
 		step(say("If the cluster is meant to be smaller, lower expected-members.", "若集群本就应当缩小，请调低 expected-members。"), "")
 }

@@ -89,6 +89,9 @@ func flushed(s *draft, m *member) *Finding {
 
 // evicting is a warning only if hits suffer: a full cache is normal.
 func evicting(s *draft, m *member) *Finding {
+	if s.isReplica(m) { // it fills up with its primary; the rule uncopied notices one that is too small
+		return nil
+	}
 	w, missed := m.watch(history.Evicted), s.missesOf(m)
 	since, recent := w.since, s.AtMS-recentFor
 	if missed.open() {

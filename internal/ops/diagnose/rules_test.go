@@ -147,6 +147,7 @@ var scenarios = []struct {
 		c.Expected = Expected{Members: 5, SinceMS: c.AtMS}
 		c.run(70, nil)
 	}},
+	{"no_replica", victim, "", "", func(c *cluster) { c.lackReplica(70, 1) }},
 	{"proxy_failed", "", "", "", set(h.Values{}, event.New(event.ProxyFailed, 97, "10.0.0.9:6379"))},
 	{"stopped", victim, "", "", func(c *cluster) { c.leave("", 70) }},
 	{"changing", victim, "", "", func(c *cluster) {

@@ -20,7 +20,8 @@ const (
 // application is changed, a class stays at its quota until that is raised, and a stopped node may be gone for good. None may hide
 // other trouble for so long.
 func (f *Finding) Acute() bool {
-	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule && f.Rule != quotaAbsenceRule && f.Rule != stoppedRule && f.Rule != tooFewRule
+	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule && f.Rule != quotaAbsenceRule && f.Rule != stoppedRule && f.Rule != tooFewRule &&
+		f.Rule != noReplicaRule
 }
 
 // unsupported finds applications that need what ring-cache does not do.

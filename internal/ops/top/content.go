@@ -82,7 +82,7 @@ func (o Options) Select(s Snapshot) *Snapshot {
 	}
 	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m diagnose.Member) bool {
 		word, _, _ := condition(&m)
-		return lacks(m.Addr, word, m.Zone)
+		return lacks(m.Addr, word, m.Zone, roleWord(&m))
 	})
 	s.HotKeys = slices.DeleteFunc(slices.Clone(s.HotKeys), func(k controlapi.HotKey) bool { return lacks(k.Key, k.State, k.Addr, k.Source) })
 	s.Changes = slices.DeleteFunc(slices.Clone(s.Changes), func(c controlapi.Change) bool { return lacks(c.Kind, c.Addr, c.PeerAddr) })
@@ -147,11 +147,27 @@ func (o Options) tables(all *Snapshot) []table {
 	for _, e := range slices.Backward(s.Events) {
 		events.add(fmt.Sprint(e.ID, e.Text), normal, clock(e.AtMS, s.AtMS), e.Says.In(o.Lang))
 	}
-	return []table{nodeTable(s.Members), hot, moves, events}
+	withRoles := slices.ContainsFunc(all.Members, func(m diagnose.Member) bool { return m.Role != "" })
+	return []table{nodeTable(s.Members, withRoles), hot, moves, events}
 }
 
-func nodeTable(members []diagnose.Member) table {
+// roleWord is "" unless the member belongs to an unsharded cluster.
+func roleWord(m *diagnose.Member) string {
+	switch m.Replica {
+	case diagnose.ReplicaFilling:
+		return "filling"
+	case diagnose.ReplicaNone:
+		return "spare"
+	}
+
+	return m.Role
+}
+
+func nodeTable(members []diagnose.Member, withRoles bool) table {
 	t := table{name: "nodes", columns: []column{{"NODE", 0}, {"STATE   ", 0}}}
+	if withRoles {
+		t.columns = append(t.columns, column{"ROLE", 0})
+	}
 	for _, c := range nodeColumns {
 		t.columns = append(t.columns, column{c.title, 6})
 	}
@@ -159,6 +175,9 @@ func nodeTable(members []diagnose.Member) table {
 	for _, m := range members {
 		word, _, st := condition(&m)
 		cells := []string{m.Addr, word}
+		if withRoles {
+			cells = append(cells, cmp.Or(roleWord(&m), "-"))
+		}
 		for _, c := range nodeColumns {
 			text := c.format(c.value(&m.Figures))
 			if !hasFigures(&m) || c.name == "hit_ratio" && m.Figures.Hits+m.Figures.Misses == 0 {

@@ -89,7 +89,7 @@ func ClassesOf(nodes []Node) (all Classes) {
 				at = len(all.Classes)
 				all.Classes = append(all.Classes, Class{Use: ClassUse{Name: use.Name}})
 			}
-			all.Classes[at].add(n.Addr, use.completed().ofRole(n.Role))
+			all.Classes[at].add(n.Addr, n.Role, use.completed().ofRole(n.Role))
 		}
 	}
 
@@ -124,16 +124,24 @@ func (c *Class) Notes() (notes []string) {
 	return notes
 }
 
-func (c *Class) add(addr string, use ClassUse) {
+func (c *Class) add(addr, role string, use ClassUse) {
 	c.Use.Quota += use.Quota
 	c.Use.Bytes += use.Bytes
 	c.Use.Evicted += use.Evicted
-	c.Use.ReplicaQuota += use.ReplicaQuota
-	c.Use.ReplicaBytes += use.ReplicaBytes
 	c.Use.UsualQuota += use.UsualQuota
-	c.Use.UsualReplicaQuota += use.UsualReplicaQuota
 	c.Use.MostQuota += use.MostQuota
-	c.Use.MostReplicaQuota += use.MostReplicaQuota
+
+	// The replicas of an unsharded cluster all hold the same keys, so the largest stands for them.
+	join := func(all, one int64) int64 {
+		if role != "" {
+			return max(all, one)
+		}
+		return all + one
+	}
+	c.Use.ReplicaQuota = join(c.Use.ReplicaQuota, use.ReplicaQuota)
+	c.Use.ReplicaBytes = join(c.Use.ReplicaBytes, use.ReplicaBytes)
+	c.Use.UsualReplicaQuota = join(c.Use.UsualReplicaQuota, use.UsualReplicaQuota)
+	c.Use.MostReplicaQuota = join(c.Use.MostReplicaQuota, use.MostReplicaQuota)
 
 	c.NeedsGrowth = c.NeedsGrowth || (use.UsualQuota < use.Bytes && use.Bytes <= use.Quota)
 

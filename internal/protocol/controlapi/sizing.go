@@ -3,6 +3,7 @@ package controlapi
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -65,6 +66,16 @@ func SumCurves(nodes []NodeCurve, silent []string) Sizing {
 		p.HitRatio = 1 - p.MissesPerSecond/out.ReadsPerSecond
 		out.Points = append(out.Points, p)
 	}
+	return out
+}
+
+// OfPrimary leaves the replicas of an unsharded cluster out of the sums, since their memory is no further room for keys.
+func (s Sizing) OfPrimary(id string) Sizing {
+	primary := slices.DeleteFunc(slices.Clone(s.Nodes), func(n NodeCurve) bool { return n.ID != id })
+
+	out := SumCurves(primary, s.Silent)
+	out.Nodes = s.Nodes
+
 	return out
 }
 

@@ -19,6 +19,18 @@ export function State({ member: m }) {
   )
 }
 
+// isUnsharded goes by the roles, which only the members of such a cluster have.
+export const isUnsharded = members => members.some(m => m.role)
+
+export function Role({ member: m }) {
+  const word = { filling: 'filling', none: 'spare' }[m.replica] ?? m.role
+  if (!word) return '–'
+
+  return word == 'primary' ? <b>{term('role', word)}</b> : term('role', word)
+}
+
+export const roleColumn = () => ({ name: t('role'), left: true, cell: m => <Role member={m} /> })
+
 const figures = [
   { id: 'commands', show: count },
   { id: 'hit_ratio', show: percent, of: f => (f.hits + f.misses ? f.hit_ratio : -1) },
@@ -69,6 +81,7 @@ export function Members({ members, alike }) {
   const columns = [
     { name: t('node'), left: true, cell: m => <NodeLink addr={m.addr} /> },
     { name: t('state'), left: true, cell: m => <State member={m} /> },
+    ...(isUnsharded(members) ? [roleColumn()] : []),
     ...shown.map(f => ({ name: term('figure', f.id), cell: m => cell(m, f), by: !alike && (m => valueOf(m, f)) })),
     ...(alike ? [] : details()),
   ]

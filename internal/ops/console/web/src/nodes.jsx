@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { useData } from './api.js'
 import { PlanFacts } from './change.jsx'
 import { ByCommand } from './commands.jsx'
-import { bygone, fullness, gone, Members, State, uptime } from './members.jsx'
+import { bygone, fullness, gone, isUnsharded, Members, Role, State, uptime } from './members.jsx'
 import { Totals } from './now.jsx'
 import { Act, Card, Empty, Events, Facts, Filter, Key, Meter, Pending, Table, usePage } from './parts.jsx'
 import { History } from './past.jsx'
@@ -14,7 +14,7 @@ import { Sizing } from './sizing.jsx'
 import { bytes, count, micros, say, t, term, when } from './text.js'
 
 function Capacity() {
-  const { picture: { capacity, total }, past, session } = usePage()
+  const { picture: { capacity, total, members }, past, session } = usePage()
   const [asked, setAsked] = useState()
   const plan = useData(asked && 'growth', {}, 0)
   return (
@@ -26,7 +26,7 @@ function Capacity() {
           capacity.bytes_per_day > 0 && [t('growth'), bytes(capacity.bytes_per_day)],
         ]} />
       </Card>
-      <Card title={t('oneMore')} id="growth" hidden={session.single} actions={!past && !asked && <button onClick={() => setAsked(true)}>{t('showPlan')}</button>}>
+      <Card title={t('oneMore')} id="growth" hidden={session.single} actions={!past && !asked && !isUnsharded(members) && <button onClick={() => setAsked(true)}>{t('showPlan')}</button>}>
         <p class="lead">{say(capacity.one_more)}</p>
         {asked && (plan.data ? <PlanFacts plan={plan.data} /> : <Pending {...plan} />)}
       </Card>
@@ -67,6 +67,7 @@ function Node({ member: m }) {
         <Card title={t('node')}>
           <Facts of={[
             ['ID', <Key name={m.id} />],
+            m.role && [t('role'), <Role member={m} />],
             m.version && [t('version'), m.version],
             m.policy && [t('customPolicy'), m.policy],
             m.placement && [t('customPlacement'), m.placement],

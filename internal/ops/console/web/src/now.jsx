@@ -3,7 +3,7 @@ import { useData } from './api.js'
 import { Curves } from './charts.jsx'
 import { SaveIncident } from './incident.jsx'
 import { Links } from './links.jsx'
-import { bygone, conspicuous, fullness, Members } from './members.jsx'
+import { bygone, conspicuous, fullness, isUnsharded, Members } from './members.jsx'
 import { Command, connected } from './command.jsx'
 import { Card, Copy, Events, Facts, Headline, Key, Sign, Since, usePage } from './parts.jsx'
 import { href } from './route.js'
@@ -113,7 +113,7 @@ const maxRows = 12
 export function Now() {
   const { picture: p, also, route } = usePage()
   const members = p.members.filter(m => !bygone(m)), odd = members.filter(conspicuous), alike = members.filter(m => !conspicuous(m))
-  const out = odd.filter(m => m.health == 'out'), few = alike.length < 2 || members.length <= 5
+  const out = odd.filter(m => m.health == 'out'), few = alike.length < 2 || members.length <= 5 || isUnsharded(members)
   const by = troubled(p) ? 'state' : 'owner', map = useData('map', { by, at: route.at }, route.at ? 0 : by == 'state' ? 2 : 10).data
   const linksFirst = p.links.some(l => l.state != 'up') && !p.sentence.addr
   const summary = [out.length && t('nOut', out.length), odd.length > out.length && t('nUnlike', odd.length - out.length), alike.length && t('nAlike', alike.length + (p.omitted ?? 0))]

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import { useData } from './api.js'
 import { colourOf } from './colours.js'
-import { gone } from './members.jsx'
+import { gone, isUnsharded, roleColumn } from './members.jsx'
 import { Act, Card, Choice, Facts, Meter, NodeLink, Pending, Table, Tag, usePage } from './parts.jsx'
 import { href } from './route.js'
 import { SlotMap, troubled } from './slotmap.jsx'
@@ -46,6 +46,7 @@ function Shares() {
     <Card title={t('shares')} id="shares">
       <Table label={t('shares')} rows={members} id={m => m.id} rowClass={m => (m.old ? 'old' : null)} columns={[
         { name: t('node'), left: true, cell: m => <><i class="swatch" style={{ background: colourOf(picture, m.addr) }} /><NodeLink addr={m.addr} /></> },
+        isUnsharded(members) && roleColumn(),
         { name: t('slots'), left: true, by: m => m.figures.slots, cell: m => <Meter ratio={m.figures.slots / most}>{count(m.figures.slots)}</Meter> },
         { name: t('weight'), cell: m => m.weight },
         { name: t('figure.keys'), by: m => m.figures.keys, cell: m => count(m.figures.keys) },
@@ -74,8 +75,9 @@ function MapCard() {
 
 function Slot({ slot }) {
   const { data, error } = useData('slot', { slot }, 5), s = data?.[0]
+  const mayPin = !isUnsharded(usePage().picture.members)
   return (
-    <Card id="slot" title={t('slotN', parseInt(slot))} actions={s?.pinned ? <Act kind="unpin" args={[slot]} /> : <Act kind="pin" preset={{ slots: slot }} />}>
+    <Card id="slot" title={t('slotN', parseInt(slot))} actions={s?.pinned ? <Act kind="unpin" args={[slot]} /> : mayPin && <Act kind="pin" preset={{ slots: slot }} />}>
       {s ? <Facts of={[
         [t('node'), <NodeLink addr={s.addr} />],
         [t('state'), term('cell', !s.served ? 'waiting' : s.pinned ? 'pinned' : 'served')],
@@ -129,7 +131,7 @@ export function Slots() {
             {view && <p class="note">{paceText(view.keys_limit, view.bytes_limit)}</p>}
           </Card>
           <Shares />
-          {view && <Pins pins={view.pins} />}
+          {view && !isUnsharded(picture.members) && <Pins pins={view.pins} />}
         </div>
         <MapCard />
       </div>
