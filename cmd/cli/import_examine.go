@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -108,7 +109,8 @@ func examinationTable(w io.Writer, r *examine.Report) {
 	fmt.Fprintf(w, "single node\t%s\nproxy\t%s\ncluster\t%s\n", r.Verdicts.Single, r.Verdicts.Proxy, r.Verdicts.Cluster)
 	fmt.Fprintf(w, "memory\tabout %s, or %s with compression; Redis uses %s\n", bytesText(r.Memory), bytesText(r.MemoryCompressed), bytesText(r.MemoryNow))
 	fmt.Fprintf(w, "examined\t%d of %d keys, and the commands of at most %v\n", r.Sampled, r.Keys, time.Duration(r.UptimeS)*time.Second)
-	if r.Verdicts.Single != r.Verdicts.Proxy {
+	// Not by the verdicts: any script makes both "check", and scripts are the usual reason for that kind of cluster.
+	if slices.ContainsFunc(r.Findings, func(f examine.Finding) bool { return f.Single != f.Proxy }) {
 		fmt.Fprintln(w, "unsharded\tsuch a cluster has replicas, and takes any keys together as a single node does: docs/start/replace-sentinel.md")
 	}
 

@@ -99,7 +99,8 @@ func (b *batch) add(c Command, place int) (refusal string) {
 		pairs, options := cutMSetEx(c.Args)
 		b.addByKey(c.Spec, [][]byte{c.Args[0], []byte("1")}, slices.Chunk(pairs, 2), options, place)
 	default:
-		return errCrossSlot + "; the proxy cannot split '" + c.Spec.FullName() + "', so nothing was executed; give its keys one {hash tag}"
+		return errCrossSlot + "; the proxy cannot split '" + c.Spec.FullName() + "', so nothing was executed; use " +
+			unshardedCluster + ", or give its keys one {hash tag}"
 	}
 
 	if len(b.pieces) > maxParts {

@@ -23,7 +23,8 @@ const (
 
 	errCrossSlotScript = errCrossSlot + "; a script runs on one node, so use " + unshardedCluster +
 		", or put a {hash tag} into the prefix of the keys that it uses; see docs/develop/frameworks.md#scripts-across-keys"
-	unshardedCluster = "an unsharded cluster (docs/start/replace-sentinel.md)"
+	errCrossSlotCommand = errCrossSlot + "; use " + unshardedCluster + ", or give the keys one {hash tag}"
+	unshardedCluster    = "an unsharded cluster (docs/start/replace-sentinel.md)"
 )
 
 // request is a command from its arrival to its reply.
@@ -313,7 +314,7 @@ func (r *request) failAcrossSlots() {
 	case isScript(r.cmd):
 		r.fail(errCrossSlotScript)
 	default:
-		r.fail(errCrossSlot)
+		r.fail(errCrossSlotCommand)
 	}
 }
 
