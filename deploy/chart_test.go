@@ -98,6 +98,7 @@ func TestChartInKubernetes(t *testing.T) {
 		{"late", tryLateAdmission},
 		{"pending", tryPendingPod},
 		{"machine", tryDeadMachine},
+		{"unsharded", tryUnsharded},
 		{"full", tryFullPods},
 	} {
 		t.Run(trial.name, func(t *testing.T) { trial.run(newRelease(t)) })

@@ -22,11 +22,13 @@ type project struct {
 		Environment      map[string]string
 		Configs, Secrets []struct{ Source, Target string }
 		Networks         map[string]*struct{ Aliases []string }
+		Deploy           struct{ Replicas *int }
 	}
 
 	t         *testing.T
 	image     string
 	dir       string
+	additions string // flags for further files
 	processes proc.Group
 	running   map[string]*proc.Process
 }
@@ -106,7 +108,7 @@ func (p *project) configure(step passwordStep) {
 	p.t.Setenv("CACHE_PASSWORD", step.password)
 	p.t.Setenv("CACHE_USERS", step.users)
 
-	files := "-f compose/cluster.yaml"
+	files := "-f compose/cluster.yaml" + p.additions
 	if step.users != "" {
 		files += " -f compose/users.yaml"
 	}

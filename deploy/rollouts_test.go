@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -35,13 +34,10 @@ func changePassword(start func(password string) (end func()), rollOut func(passw
 
 func TestRolloutsThatChangeThePasswordFailNoCall(t *testing.T) {
 	needs(t, "umoci", "ip", "docker-compose")
-	privateNetwork(t, "pods", "192.0.2.1/24")
+	image := imageInPrivateNetwork(t)
 
-	dir := t.TempDir()
-	sh(t, `tar -C %s -xf ../dist/*_%s.image.tar; umoci raw unpack --image %[1]s:$(umoci ls --layout %[1]s) %[1]s/root`, dir, runtime.GOARCH)
-
-	t.Run("hosts", func(t *testing.T) { rollOutHosts(t, dir+"/root/ringcache") })
-	t.Run("compose", func(t *testing.T) { rollOutCompose(t, dir+"/root") })
+	t.Run("hosts", func(t *testing.T) { rollOutHosts(t, image+"/ringcache") })
+	t.Run("compose", func(t *testing.T) { rollOutCompose(t, image) })
 }
 
 // rollOutHosts runs the production files: three nodes, and a proxy beside the application.

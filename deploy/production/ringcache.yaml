@@ -11,6 +11,11 @@ profile: production
 # Other sessions need a class, which replaces the profile's. This is Laravel's: see docs/develop/frameworks.md.
 #key-classes: sessions high db2:""*
 
+# In place of Redis with Sentinel: one node has all keys, and one or two others hold its replicas. For a new cluster;
+# see docs/start/replace-sentinel.md.
+#placement: unsharded
+#replicas: 2
+
 # A size such as 4gb, or a share of the machine's memory.
 max-memory: 60%
 # Whole pages often exceed the default of 256kb.
