@@ -40,17 +40,23 @@ const (
 	clusterMaxCollection            = 64 << 20
 )
 
+// standsInForOne tells whether the node is single or unsharded. While text is being read, a program's own placement is
+// known only by its name.
+func (v *Values) standsInForOne(p *Process) bool {
+	return v.Single || (v.Unsharded() && (p.Custom.Placements[v.Placement] == nil))
+}
+
 // defaultMaxValue is greater for a single node and an unsharded cluster, which stand in for one Redis.
-func (v *Values) defaultMaxValue() string {
-	if !v.Single && !v.Unsharded() {
+func (v *Values) defaultMaxValue(p *Process) string {
+	if !v.standsInForOne(p) {
 		return FormatSize(clusterMaxValue)
 	}
 	return FormatSize(max(min(singleMaxValue, v.MaxMemory/4)&^(LeastMaxValue-1), clusterMaxValue))
 }
 
 // defaultMaxCollection leaves those two all that the engine allows one.
-func (v *Values) defaultMaxCollection() string {
-	if !v.Single && !v.Unsharded() {
+func (v *Values) defaultMaxCollection(p *Process) string {
+	if !v.standsInForOne(p) {
 		return FormatSize(clusterMaxCollection)
 	}
 

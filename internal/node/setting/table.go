@@ -159,7 +159,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("Cluster", clusterKeys(v, p)),
 		group("Joining and leaving", joinKeys(v)),
 		group("Memory", memoryKeys(v, p)),
-		group("Placement", placementKeys(v, p)),
+		group("Placement", placementKeys(v)),
 		group("Clients", clientKeys(v)),
 		group("Hot keys", hotKeyKeys(v)),
 		group("Stampedes", stampedeKeys(v)),
@@ -199,6 +199,9 @@ func clusterKeys(v *Values, p *Process) []Key {
 			Usage: "production turns on the recommended settings, which keep sessions and hot keys through a crash; any setting that you state wins; see docs/operate/production.md"},
 		{Name: "single", Default: "off", Example: "on", Kind: toggle(&v.Single),
 			Usage: "stand in for a single Redis: no cluster, and commands, transactions and scripts may use any keys together; see docs/start/replace-redis.md"},
+		// It stands before the keys whose defaults follow it.
+		{Name: "placement", Default: "ring", Example: "ring", Kind: oneOf(&v.Placement, placementNames(p.Custom.PlacementNames())...), UnlessSame: cannotJoin,
+			Usage: "how slots are assigned to nodes; with unsharded, one node has all keys and the others hold its replicas, so any keys may be used together"},
 		{Name: "seeds", Example: "10.0.0.1:7001,10.0.0.2:7001", Kind: seeds(&v.Seeds),
 			Usage: "addresses of nodes to join, ideally the same list everywhere; a node starts a new cluster only if the list is empty or includes the node itself"},
 		{Name: "discovery", Default: "static", Example: "dns:ringcache.default.svc.cluster.local:7001", Kind: text(&p.Discovery, maxText),
@@ -250,10 +253,10 @@ func memoryKeys(v *Values, p *Process) []Key {
 	return []Key{
 		{Name: "max-memory", Default: "60%", Example: "512mb", Kind: memory(&v.MaxMemory, p.Memory), serverDefault: true,
 			Usage: "memory for entries, index and connection buffers, as a size or a percentage of the machine or cgroup; the process uses up to 48mb more"},
-		{Name: "max-value", Default: "256kb", Example: "1mb", Kind: size(&v.MaxValue, LeastMaxValue, GreatestMaxValue), follows: v.defaultMaxValue, UnlessSame: refusesLarger,
-			Usage: "maximum size of a value; larger values are refused with an error; with single the default is 16mb, or a quarter of max-memory if that is less; 'ringcache cluster max-value' overrides it until you change it here"},
-		{Name: "max-collection", Default: "64mb", Example: "256mb", Kind: size(&v.MaxCollection, LeastMaxCollection, GreatestMaxCollection), follows: v.defaultMaxCollection, UnlessSame: refusesLarger,
-			Usage: "maximum size of a hash, set, sorted set, list or bitmap; a command that would exceed it, or half of max-memory, is refused with an error and changes nothing; with single the default is half of max-memory, from 64mb to 1gb"},
+		{Name: "max-value", Default: "256kb", Example: "1mb", Kind: size(&v.MaxValue, LeastMaxValue, GreatestMaxValue), follows: func() string { return v.defaultMaxValue(p) }, UnlessSame: refusesLarger,
+			Usage: "maximum size of a value; larger values are refused with an error; with single or placement unsharded the default is 16mb, or a quarter of max-memory if that is less; 'ringcache cluster max-value' overrides it until you change it here"},
+		{Name: "max-collection", Default: "64mb", Example: "256mb", Kind: size(&v.MaxCollection, LeastMaxCollection, GreatestMaxCollection), follows: func() string { return v.defaultMaxCollection(p) }, UnlessSame: refusesLarger,
+			Usage: "maximum size of a hash, set, sorted set, list or bitmap; a command that would exceed it, or half of max-memory, is refused with an error and changes nothing; with single or placement unsharded the default is half of max-memory, from 64mb to 1gb"},
 		{Name: "spared-collections", Default: "75", Example: "10", Kind: sparedCollections(&v.SparedCollections), UnlessSame: "a tag index is safe on some nodes only",
 			Usage: "per cent of max-memory up to which collections without a TTL are evicted last, since frameworks keep tag indexes in them; lower it if yours are cached values, or 0 to evict them like any key"},
 		{Name: "warm-dir", Example: "/dev/shm", Kind: text(&v.WarmDir, maxText),
@@ -277,11 +280,9 @@ func memoryKeys(v *Values, p *Process) []Key {
 	}
 }
 
-func placementKeys(v *Values, p *Process) []Key {
+func placementKeys(v *Values) []Key {
 	byMemory := func() { v.Weight = min(float64(v.MaxMemory)/(1<<30), topology.MaxWeight) }
 	return []Key{
-		{Name: "placement", Default: "ring", Example: "ring", Kind: oneOf(&v.Placement, placementNames(p.Custom.PlacementNames())...), UnlessSame: cannotJoin,
-			Usage: "how slots are assigned to nodes; with unsharded, one node has all keys and the others hold its replicas, so any keys may be used together"},
 		{Name: "tokens", Default: "160", Example: "160", Kind: count(&v.Tokens, 1, ring.MaxTokens), UnlessSame: cannotJoin,
 			Usage: "virtual nodes per unit of weight"},
 		{Name: "weight", Default: "1", Example: "2", Kind: weight(&v.Weight).orAuto(byMemory),
