@@ -24,7 +24,13 @@ func (n *Node) openEngine() (err error) {
 
 	o := n.withCompression(n.o.Engine)
 	o.FileIsTaken = n.o.StandIn.AwaitDir != nil
-	o.MayReshard = func(note []byte) error { return checkReshard(o.File, o.Sharding, note) }
+	o.MayReshard = func(note []byte) error {
+		if err := checkReshard(o.File, o.Sharding, note); err != nil {
+			return err
+		}
+
+		return checkWelcome(&n.o, n.id)
+	}
 	o.OnLoad = func(load engine.Load) {
 		watcher.Go(func() { n.watchLoad(load, loaded) }) // ends with this function
 		if n.o.Engine.OnLoad != nil {

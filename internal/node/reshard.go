@@ -1,11 +1,18 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 
+	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
+	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 // checkReshard refuses a warm file of the other kind of cluster, unless it has the whole cache and nothing in it is in doubt.
@@ -34,4 +41,55 @@ func checkReshard(file string, wanted ring.Sharding, encodedNote []byte) error {
 	}
 
 	return nil
+}
+
+// checkWelcome asks the seeds whether they would let the node in. A conversion cannot wait for the join, and cannot be taken
+// back, since a file in memory is given up as it is read. So a wrong placement has to show before it.
+func checkWelcome(o *Options, id topology.NodeID) error {
+	if (o.Discovery == nil) || o.Standalone || (o.Port == 0) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), o.JoinTimeout)
+	defer cancel()
+
+	self := topology.Member{ID: id, Boot: 1, Sequence: 1, State: topology.Joining, Host: o.Host, Port: o.Port}
+	conns, err := openTrialConns(ctx, o, self)
+	if err != nil {
+		return err
+	}
+	defer conns.Close()
+
+	if err := membership.Refusal(ctx, self, o.Discovery, conns); err != nil {
+		return fmt.Errorf("cannot join cluster %q, so %s is not converted to the new placement: %w", o.ClusterName, o.Engine.File, err)
+	}
+
+	return nil
+}
+
+// openTrialConns is openConns for a node that has neither an engine nor a server yet. They can only contact seeds.
+func openTrialConns(ctx context.Context, o *Options, self topology.Member) (*peer.Conns, error) {
+	alone, err := topology.NewView(topology.Params{}.WithDefaults(), nil, []topology.Member{self}, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	credentials, err := server.Credentials(&server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile})
+	if err != nil {
+		return nil, err
+	}
+	secrets := o.newSecrets()
+	secrets.Begin(credentials)
+
+	auth := &respclient.PeerAuth{Cluster: o.ClusterName, Ring: secrets.Ring, Self: self.ID}
+
+	return peer.Open(ctx, peer.Options{
+		Conn:    respclient.Options{Dialer: o.Dialer, Peer: auth, Proto: 2},
+		Params:  o.params(),
+		Self:    func() topology.Member { return self },
+		View:    func() *topology.View { return alone },
+		Speeds:  timing.NewPeers(),
+		Secrets: secrets,
+		Logger:  o.Logger,
+	})
 }

@@ -10,9 +10,9 @@ import (
 
 // This file connects the node with peer.Secrets.
 
-func (n *Node) newSecrets() *peer.Secrets {
-	return peer.NewSecrets(peer.SecretOptions{Cluster: n.o.ClusterName, Secret: n.o.ClusterSecret,
-		Accepted: n.o.AcceptedSecrets, Standalone: n.o.Standalone})
+func (o *Options) newSecrets() *peer.Secrets {
+	return peer.NewSecrets(peer.SecretOptions{Cluster: o.ClusterName, Secret: o.ClusterSecret,
+		Accepted: o.AcceptedSecrets, Standalone: o.Standalone})
 }
 
 // knownMembers is empty while membership does not run.

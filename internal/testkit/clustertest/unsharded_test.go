@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -105,4 +107,84 @@ func TestMemberWithTheOtherKindOfPlacementLeavesItsFileUntouched(t *testing.T) {
 			t.Error("want the warm file as it was")
 		}
 	})
+}
+
+func TestLoneNodeThatItsSeedsRefuseLeavesItsFileUnconverted(t *testing.T) {
+	const password = "from which the members derive their secret"
+
+	for _, c := range []struct {
+		name     string
+		was      string // the placement of the lone node
+		becomes  string
+		seeds    string // their placement
+		password string // the lone node's new one
+		want     error
+	}{
+		{"sharded seeds", ring.NameRing, ring.NameUnsharded, ring.NameRing, password, errs.ErrMismatch},
+		{"unsharded seeds", ring.NameUnsharded, ring.NameRing, ring.NameUnsharded, password, errs.ErrMismatch},
+		{"another password", ring.NameRing, ring.NameUnsharded, ring.NameUnsharded, "a wrong one", errs.ErrAuth},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			simulate(t, func(t *testing.T, s *Sim) {
+				withPlacement(s, dir, c.was)
+				s.Add("a")
+				storeOfAllKinds(t, s, "a")
+				s.Stop("a")
+
+				withPlacement(s, dir, c.seeds)
+				seed := s.Open("b", func(o *node.Options) { o.Password = password })
+				if err := seed.Node.Start(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+
+				o := node.Options{ID: topology.NodeID{'a'}, Host: "a", Port: 7001, Dialer: s.Net.Dialer("a")}
+				o.MaxMemory = 64 << 20
+				o.ClusterName = "test"
+				o.Password = c.password
+				o.Discovery = fixed{"a:7001", "b:7001", "absent:7001"}
+				withPlacement(s, dir, c.becomes)
+				s.Change(&o)
+
+				file := filepath.Join(o.DataDir, "ringcache-"+o.ID.String()+".arena")
+				before, err := os.ReadFile(file)
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				n, err := node.Open(o)
+				if err == nil {
+					_ = n.Close()
+				}
+				if !errors.Is(err, c.want) {
+					t.Errorf("want the seed's refusal, %v; got %v", c.want, err)
+				}
+				if after, _ := os.ReadFile(file); !bytes.Equal(before, after) {
+					t.Error("want the warm file as it was")
+				}
+			})
+		})
+	}
+}
+
+// With the same list of seeds everywhere, the node that is converted names some that do not run yet, or have just started.
+func TestLoneNodeIsConvertedUnlessASeedRefusesIt(t *testing.T) {
+	for _, seedRuns := range []bool{false, true} {
+		dir := t.TempDir()
+		simulate(t, func(t *testing.T, s *Sim) {
+			withPlacement(s, dir, ring.NameRing)
+			s.Add("a")
+			storeOfAllKinds(t, s, "a")
+			s.Stop("a")
+
+			withPlacement(s, dir, ring.NameUnsharded)
+			if seedRuns {
+				s.Add("b")
+			}
+			s.Add("a", "a", "b")
+			s.Settled()
+
+			wantAllKinds(t, s, "a", fmt.Sprint("beside a seed that runs: ", seedRuns))
+		})
+	}
 }

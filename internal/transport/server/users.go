@@ -44,6 +44,16 @@ func userLines(lines []string) string {
 	return "user " + strings.Join(lines, "\nuser ")
 }
 
+// Credentials are those that Users will have once a Server is made with these options.
+func Credentials(o *Options) ([]string, error) {
+	users, err := loadUsers(o)
+	if err != nil {
+		return nil, err
+	}
+
+	return users.Credentials(), nil
+}
+
 // loadUsers makes the users that the options describe. A file that does not exist
 // is an error: an operator who named one expects its users.
 func loadUsers(o *Options) (*acl.Users, error) {
