@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -37,9 +38,11 @@ func (in *Inspector) Settled(ctx context.Context, nodes Nodes) error {
 		if err != nil {
 			return err
 		}
-		if why := unsettled(Fields(v.Text()), nodes.Lazy); why != "" {
+		info := Fields(v.Text())
+		if why := cmp.Or(unsettled(info, nodes.Lazy), lacksReplicas(info, len(nodes.Addrs))); why != "" {
 			return fmt.Errorf("%s: %s", addr, why)
 		}
+		nodes.Spares = nodes.Spares || (info["ringcache_unsharded"] == "1")
 	}
 	return in.Agree(ctx, nodes)
 }
@@ -64,6 +67,21 @@ func unsettled(info map[string]string, lazy bool) (why string) {
 	if wanted, full := info["ringcache_replica_slots"], info["ringcache_replica_slots_complete"]; wanted != full {
 		return full + " of " + wanted + " copies of slots are complete"
 	}
+	return ""
+}
+
+// lacksReplicas says if the primary of an unsharded cluster has yet to hear of a node. The owners do not show that.
+func lacksReplicas(info map[string]string, nodes int) (why string) {
+	if (info["ringcache_unsharded"] != "1") || (info["role"] != "master") {
+		return ""
+	}
+
+	configured, _ := strconv.Atoi(info["ringcache_replicas"])
+	connected, _ := strconv.Atoi(info["connected_slaves"])
+	if wanted := min(configured, nodes-1); connected < wanted {
+		return fmt.Sprintf("it has %d of %d replicas", connected, wanted)
+	}
+
 	return ""
 }
 
