@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -79,10 +80,11 @@ func plainScores(v resp.Value) resp.Value {
 
 // Random commands on all types in three databases get the replies of Redis, while collections
 // change between their small and their large form.
-func TestCollectionsAgainstRedis(t *testing.T) {
-	servers := collectionServers(t)
+func TestCollectionsAgainstRedis(t *testing.T) { compareCollections(t, collectionServers(t), nil) }
+
+func compareCollections(t *testing.T, servers [2]talk, omitted *regexp.Regexp) {
 	for proto := uint64(2); proto <= 3; proto++ {
-		h := collections{&history{Rand: rand.New(rand.NewPCG(diffSeed(t), proto)), one: true, spread: true}, newerRedis() != ""}
+		h := collections{&history{Rand: rand.New(rand.NewPCG(diffSeed(t), proto)), one: true, spread: true, omitted: omitted}, newerRedis() != ""}
 		for _, c := range servers {
 			c.say("FLUSHALL", fmt.Sprint("HELLO ", proto))
 		}

@@ -9,7 +9,7 @@ import (
 
 // adapt removes the hash tags of a command if keys are to be spread over all slots.
 func (h *history) adapt(args []string) []string {
-	if disputed(args) {
+	if disputed(args) || h.omits(args) {
 		return []string{"PING"}
 	}
 	if !h.spread && args[0] == "SELECT" && args[1] != "x" {
@@ -25,4 +25,8 @@ func (h *history) adapt(args []string) []string {
 		args[i] = strings.ReplaceAll(args[i], "{", "(")
 	}
 	return args
+}
+
+func (h *history) omits(args []string) bool {
+	return (h.omitted != nil) && h.omitted.MatchString(strings.Join(args, " "))
 }

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"math/rand/v2"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -9,9 +10,10 @@ import (
 // history generates random commands over few keys, so that they meet.
 type history struct {
 	*rand.Rand
-	queued [][]string // commands that must follow the last one
-	one    bool       // all keys in one slot
-	spread bool       // for a single node: see adapt
+	queued  [][]string     // commands that must follow the last one
+	one     bool           // all keys in one slot
+	spread  bool           // for a single node: see adapt
+	omitted *regexp.Regexp // commands that are left out, as lines of words; may be nil
 }
 
 func (h *history) pick(choices ...string) string { return choices[h.IntN(len(choices))] }

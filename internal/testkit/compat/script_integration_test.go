@@ -66,9 +66,10 @@ func appendVariants(scripts []string, line string) []string {
 	return scripts
 }
 
-func TestScriptsAgainstRedis(t *testing.T) {
-	redisAddr, scripts := startRedis(t), snippets(t)
-	node := scriptNode(t)
+func TestScriptsAgainstRedis(t *testing.T) { compareScripts(t, startRedis(t), scriptNode(t).Addr()) }
+
+func compareScripts(t *testing.T, redisAddr, ourAddr string) {
+	scripts := snippets(t)
 	for _, proto := range []string{"2", "3"} {
 		commands := [][]string{{"HELLO", proto}}
 		compare := func(args ...string) { commands = append(commands, args) }
@@ -103,7 +104,7 @@ func TestScriptsAgainstRedis(t *testing.T) {
 		}
 		commands = slices.DeleteFunc(commands, disputed)
 		want := pipelinedAs(t, judged, redisAddr, commands)
-		got := pipelinedAs(t, judged, node.Addr(), commands)
+		got := pipelinedAs(t, judged, ourAddr, commands)
 		for i := 1; i < len(commands); i++ {
 			if got[i] != want[i] {
 				line := strings.Replace(strings.Join(commands[i], " "), describeValues, "", 1)

@@ -31,21 +31,7 @@ func TestSingleAgainstStandaloneRedis(t *testing.T) {
 	for _, proto := range []string{"2", "3"} {
 		compareHistories(t, theirs, ours, proto, random(), historyLength(t, 10_000))
 	}
-	var commands [][]string
-	for line := range strings.SplitSeq(strings.ReplaceAll(singleStory, "\n", ";"), ";") {
-		args := strings.Fields(line)
-		for i := range args {
-			args[i] = strings.NewReplacer("~", " ", `\n`, "\n").Replace(args[i])
-		}
-		commands = append(commands, args)
-	}
-	want := pipelinedAs(t, judged, theirs, commands)
-	got := pipelinedAs(t, judged, ours, commands)
-	for i := range commands {
-		if got[i] != want[i] {
-			t.Errorf("%d %q\n redis:      %s\n ring-cache: %s", i, commands[i], want[i], got[i])
-		}
-	}
+	compareCommands(t, theirs, ours, commandsOf(singleStory))
 	for _, addr := range []string{theirs, ours} {
 		c := talkTo(t, addr)
 		c.want("cluster_enabled:0", "INFO")
@@ -55,5 +41,30 @@ func TestSingleAgainstStandaloneRedis(t *testing.T) {
 		}
 		c.want(mode, "MULTI", "GET a", "INFO", "EXEC")
 		c.want(`"standalone"`, "HELLO 3")
+	}
+}
+
+// commandsOf reads a story such as singleStory.
+func commandsOf(story string) (commands [][]string) {
+	for line := range strings.SplitSeq(strings.ReplaceAll(story, "\n", ";"), ";") {
+		args := strings.Fields(line)
+		for i := range args {
+			args[i] = strings.NewReplacer("~", " ", `\n`, "\n").Replace(args[i])
+		}
+		commands = append(commands, args)
+	}
+
+	return commands
+}
+
+func compareCommands(t *testing.T, theirs, ours string, commands [][]string) {
+	t.Helper()
+
+	want := pipelinedAs(t, judged, theirs, commands)
+	got := pipelinedAs(t, judged, ours, commands)
+	for i := range commands {
+		if got[i] != want[i] {
+			t.Errorf("%d %.200q\n redis:      %.300s\n ring-cache: %.300s", i, commands[i], want[i], got[i])
+		}
 	}
 }
