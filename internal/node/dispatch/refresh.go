@@ -18,6 +18,8 @@ import (
 // command here. Hints to one host are spaced out, because the repetition may arrive on another
 // session and clients follow only a few redirects.
 type refreshHints struct {
+	unsharded bool // never changes
+
 	round atomic.Uint64 // deaths so far
 	last  atomic.Uint64 // ID of the newest session at the last death
 
@@ -60,7 +62,7 @@ func (g *refreshHints) due(from net.Addr, now int64) bool {
 func (g *refreshHints) owes(s Session) bool { return g.round.Load() != 0 && g.owesSession(s) }
 
 func (g *refreshHints) owesSession(s Session) bool {
-	if s == nil || s.ID() > g.last.Load() {
+	if s == nil || (s.ID() > g.last.Load() && !g.asksFormerReplica(s)) {
 		return false
 	}
 	if st := stateOf(s); st != nil && (st.hinted >= g.round.Load() || st.watch.Keys() > 0) {
@@ -72,6 +74,12 @@ func (g *refreshHints) owesSession(s Session) bool {
 
 	// StackExchange.Redis would reconnect, and fail its commands in flight.
 	return !strings.HasPrefix(s.Library(), "SE.Redis")
+}
+
+// asksFormerReplica tells whether an SDK has come here for a copy, and so may not know that this node is the primary now. Those
+// up to release 0.2.0 ask only owners and seeds for a table, which in an unsharded cluster can all be the one dead node.
+func (g *refreshHints) asksFormerReplica(s Session) bool {
+	return g.unsharded && s.TriesAgain() && s.ReadOnly()
 }
 
 // withholdsHint applies the setting refresh-hints to the sender of a request.
@@ -126,6 +134,6 @@ func (d *Dispatcher) hintRefresh(r *request) bool {
 		return false
 	}
 	openState(s).hinted = round
-	r.w.Error(p.movedError(slot))
+	r.w.Error(p.movedError(d.clientSlot(s, slot, r.cmd, r.args)))
 	return true
 }
