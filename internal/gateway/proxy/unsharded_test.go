@@ -212,3 +212,17 @@ func TestNewPrimaryRedirectsAnSDKThatTakesItForAReplica(t *testing.T) {
 		s.dial("b:7001").want("READONLY; get k", "OK; v")
 	})
 }
+
+func TestUnshardedTrafficIsChargedToTheSlotThatHasTheKeys(t *testing.T) {
+	withSite(t, func(o *node.Options) {
+		o.Placement = ring.NameUnsharded
+		o.Diagnostics.SlotStats = true
+	}, func(t *testing.T, s *site) {
+		c := s.dial("a:7001")
+		c.want("SET k "+strings.Repeat("v", 1000), "OK")
+
+		if got := c.do("CLUSTER SLOT-STATS ORDERBY network-bytes-in LIMIT 1"); !strings.HasPrefix(got, "[[0 [key-count 1 ") {
+			t.Errorf("want slot 0 to have the key and the most traffic; got %s", got)
+		}
+	})
+}

@@ -94,7 +94,7 @@ type Service struct {
 // New returns the service of a node, and the Recorder that feeds it.
 func New(o Options) (*Service, *Recorder) {
 	o.Diagnostics = o.Diagnostics.WithDefaults()
-	s := &Service{o: o, rec: newRecorder(o.Diagnostics, o.Now), started: o.Now()}
+	s := &Service{o: o, rec: newRecorder(o.Diagnostics, o.Engine.Sharding, o.Now), started: o.Now()}
 	s.openConfig()
 	return s, s.rec
 }

@@ -28,7 +28,8 @@ const (
 // Recorder keeps the statistics of executed commands. It is on the hot path: a command
 // that is neither slow nor large nor failed takes no lock and allocates nothing.
 type Recorder struct {
-	now func() time.Time
+	now      func() time.Time
+	sharding ring.Sharding
 
 	took                    [server.MaxLoops]atomic.Pointer[commandTimes] // by the session's lane
 	failed, rejected        [command.NumCommands]atomic.Uint64
@@ -77,8 +78,8 @@ func (s *Service) Requests(d time.Duration) (all, slow uint64) {
 	return all, slow
 }
 
-func newRecorder(d diagnostics.Options, now func() time.Time) *Recorder {
-	r := &Recorder{now: now, codes: map[string]uint64{}}
+func newRecorder(d diagnostics.Options, sharding ring.Sharding, now func() time.Time) *Recorder {
+	r := &Recorder{now: now, sharding: sharding, codes: map[string]uint64{}}
 	open := func(log *latency.Log, threshold int64, length int) {
 		log.SetThreshold(max(threshold, -1))
 		log.SetMax(min(max(length, 0), diagnostics.MaxKept))

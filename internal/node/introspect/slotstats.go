@@ -180,7 +180,7 @@ func (r *Recorder) Account(cmd *command.Command, args [][]byte) int32 {
 	if len(keys) == 0 {
 		return -1
 	}
-	return int32(ring.Slot(args[keys[0]]))
+	return int32(r.sharding.Slot(args[keys[0]]))
 }
 
 // Spent charges a slot with the bytes of a request and its reply, and with the time of
@@ -203,7 +203,7 @@ func (r *Recorder) SpentOnMessage(channel, message []byte, heard int) {
 		return
 	}
 	size := len("*3\r\n$8\r\nsmessage\r\n") + bulkSize(len(channel)) + bulkSize(len(message))
-	r.Spent(int32(ring.Slot(channel)), 0, heard*size, 0)
+	r.Spent(int32(r.sharding.Slot(channel)), 0, heard*size, 0)
 }
 
 // bulkSize is how many bytes a bulk string of n bytes takes on the wire.
