@@ -25,13 +25,21 @@ func buildRelease(t *testing.T, commit string) string {
 		return binary
 	}
 
+	run(t, nil, "go", "build", "-C", sourceOf(t, commit), "-buildvcs=false", "-ldflags=-s", "-o", binary, "./cmd/ringcache")
+
+	return binary
+}
+
+// sourceOf unpacks a commit from the git history.
+func sourceOf(t *testing.T, commit string) string {
+	t.Helper()
+
 	archive := filepath.Join(t.TempDir(), "source.zip")
 	if out, err := exec.Command("git", "-C", moduleRoot(t), "archive", "-o", archive, commit).CombinedOutput(); err != nil {
 		t.Skipf("commit %s is not in the git history here (a shallow clone, or a source archive): %v: %s", commit, err, out)
 	}
-	run(t, nil, "go", "build", "-C", unzip(t, archive), "-buildvcs=false", "-ldflags=-s", "-o", binary, "./cmd/ringcache")
 
-	return binary
+	return unzip(t, archive)
 }
 
 // nightlyUnlessLatest leaves earlier releases to the nightly run, since each takes a minute to build.
