@@ -54,6 +54,7 @@ type drawnCase struct {
 func drawCase(seed uint64) drawnCase {
 	d := newDice(seed)
 	where := drawPlace(d)
+	where.unsharded = (where.entrance != singleNode) && newDice(^seed).oneIn(3) // by other dice, so that a seed keeps its neighbour
 	kind := kinds[d.IntN(len(kinds))]
 
 	return drawnCase{seed: seed, place: where, kind: kind.name, neighbour: kind.draw(d, where)}

@@ -65,7 +65,8 @@ func (s *site) populate(ctx context.Context, storeData func() error) error {
 }
 
 func (s *site) fillUntilEvictions(ctx context.Context) error {
-	keys := make([]string, len(s.cluster.Members())*nodeMemory/fillerSize*9/8)
+	owners := max(len(s.owners.Owners()), 1)
+	keys := make([]string, owners*nodeMemory/fillerSize*9/8)
 	for i := range keys {
 		keys[i] = fmt.Sprint("filler:", i)
 	}

@@ -63,14 +63,14 @@ func TestSeedsDrawEveryNeighbourAtEveryEntrance(t *testing.T) {
 
 	for seed := range uint64(2000) {
 		c := drawCase(seed)
-		drawn[c.kind+string(c.place.entrance)] = true
+		drawn[fmt.Sprint(c.kind, c.place.entrance, c.place.unsharded)] = true
 
 		if first, again := fmt.Sprintf("%#v", c), fmt.Sprintf("%#v", drawCase(seed)); first != again {
 			t.Fatalf("seed %d draws %s, and then %s; want the same", seed, first, again)
 		}
 	}
 
-	if want := 3 * len(kinds); len(drawn) != want {
+	if want := 5 * len(kinds); len(drawn) != want { // each kind of proxy has both placements
 		t.Errorf("%d pairs were drawn, want all %d", len(drawn), want)
 	}
 }

@@ -25,6 +25,8 @@ type place struct {
 	timeout  time.Duration // of a proxy: the default, or that of the production files
 	protocol int
 	tagged   bool // all keys have hashTag
+	// unsharded is the placement behind a proxy. A release without it runs its single node there.
+	unsharded bool
 
 	roundTrip time.Duration
 	megabits  int // of each machine's link; 0 is no limit
@@ -92,6 +94,7 @@ func (p place) String() string {
 	}
 
 	add(p.entrance != singleNode, "timeout ", p.timeout)
+	add(p.unsharded, "unsharded")
 	add(p.tagged, "one hash tag")
 	add(p.roundTrip > 0, "round trip ", p.roundTrip)
 	add(p.megabits > 0, p.megabits, " Mbit/s")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -24,20 +25,24 @@ const (
 // site is one build, running at a place. Its clients may be made from any goroutine.
 type site struct {
 	place
-	cluster *machines.Cluster
-	addr    string                // of the entrance
-	direct  redis.UniversalClient // past any proxy
-	owners  fleet.SlotTable       // nil for one server
-	slow    int                   // the machine that stalls, if one does
+	oneServer bool
+	cluster   *machines.Cluster
+	addr      string                // of the entrance
+	direct    redis.UniversalClient // past any proxy
+	owners    fleet.SlotTable       // nil for one server
+	slow      int                   // the machine that stalls, if one does
 }
 
 // openSite starts a build, whose logs go into a folder. close must follow.
 func openSite(ctx context.Context, b build, p place, logs string) (s *site, err error) {
 	if b.isValkey() {
 		p.entrance = singleNode
-		p.stall = 0
 	}
-	s = &site{place: p}
+
+	s = &site{place: p, oneServer: (p.entrance == singleNode) || (p.unsharded && !b.knowsUnsharded(ctx))}
+	if s.oneServer {
+		s.stall = 0
+	}
 
 	layout := s.layout(b)
 	layout.Logs = logs
@@ -79,9 +84,12 @@ func (s *site) layout(b build) machines.Layout {
 	if !s.evicts {
 		l.Flags = append(l.Flags, "--policy", "noeviction")
 	}
+	if s.entrance == builtInProxy {
+		l.Flags = append(l.Flags, "--proxy-addr", ":6379", "--timeout", s.timeout.String())
+	}
 
 	// The production file is for a cluster. This is what a single node takes from it.
-	if s.entrance == singleNode {
+	if s.oneServer {
 		l.Flags = append(l.Flags, "--profile", "production", "--max-value", "4mb")
 		return l
 	}
@@ -90,8 +98,9 @@ func (s *site) layout(b build) machines.Layout {
 	l.Machines = nodeCount
 	l.Replicas = 1
 	l.Files = b.files
-	if s.entrance == builtInProxy {
-		l.Flags = append(l.Flags, "--proxy-addr", ":6379", "--timeout", s.timeout.String())
+	if s.unsharded {
+		l.Unsharded = true
+		l.Replicas = nodeCount - 1
 	}
 
 	return l
@@ -106,13 +115,16 @@ func (s *site) openEntrance(ctx context.Context, b build) (err error) {
 		return nil
 	}
 
-	if s.owners, err = s.cluster.Owners(ctx); err != nil {
-		return err
-	}
-
 	// Each start places the slots anew, so the machines get their roles from the table.
-	healthy := slices.IndexFunc(s.cluster.Members(), func(machine int) bool { return s.cluster.Addr(machine) == s.ownerOf(hashTag) })
-	s.slow = s.cluster.Next(healthy)
+	healthy := 0
+	if !s.oneServer {
+		if s.owners, err = s.cluster.Owners(ctx); err != nil {
+			return err
+		}
+
+		healthy = slices.IndexFunc(s.cluster.Members(), func(machine int) bool { return s.cluster.Addr(machine) == s.ownerOf(hashTag) })
+		s.slow = s.cluster.Next(healthy)
+	}
 
 	if s.entrance == builtInProxy {
 		s.addr = machines.Host(healthy) + ":6379"

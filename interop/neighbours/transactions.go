@@ -44,8 +44,9 @@ var sources = map[string]string{
 type transactions []transaction
 
 type transaction struct {
-	prefix   string
-	commands []string
+	prefix    string
+	commands  []string
+	unsharded bool
 }
 
 func drawTransactions(d dice, p place) neighbour {
@@ -53,6 +54,7 @@ func drawTransactions(d dice, p place) neighbour {
 
 	for i := range all {
 		t := &all[i]
+		t.unsharded = p.unsharded
 		t.prefix = p.key("t", fmt.Sprint(i, ":"))
 		if !p.tagged && d.oneIn(2) {
 			t.prefix = fmt.Sprint("t:{", i, "}:")
@@ -108,9 +110,9 @@ func (t transaction) run(ctx context.Context, client *redis.Client, o *outcome) 
 	o.noteAnswer(name, fmt.Sprint(replies, ", and left ", left), err)
 }
 
-// mayBeRefused finds a documented difference: in a cluster, no command may follow a script that lists keys.
+// mayBeRefused finds a documented difference: in a sharded cluster, no command may follow a script that lists keys.
 func (t transaction) mayBeRefused() bool {
-	return slices.Contains(t.commands[:len(t.commands)-1], clearingScript)
+	return !t.unsharded && slices.Contains(t.commands[:len(t.commands)-1], clearingScript)
 }
 
 // send returns the replies, or the errors among them.
