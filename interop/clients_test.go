@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
+
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
@@ -42,8 +43,9 @@ type store struct {
 	get  func(ctx context.Context, key string) (value string, found bool, err error)
 }
 
-func stores(t *testing.T, f *cluster) []store {
-	g, r := goRedis(t, f), rueidisClient(t, f)
+func stores(t *testing.T, f *cluster) []store { return storesOf(goRedis(t, f), rueidisClient(t, f)) }
+
+func storesOf(g *redis.ClusterClient, r rueidis.Client) []store {
 	return []store{
 		{"go-redis",
 			func(ctx context.Context, k, v string) error { return g.Set(ctx, k, v, 0).Err() },

@@ -44,11 +44,11 @@ var frameworks = []framework{
 	{name: "Symfony Redis tags", command: "php symfony_redis_tags.php", at: atAnyAddress, quick: true},
 	{name: "Symfony Lock", command: "php symfony_lock.php", at: atAnyAddress, quick: true},
 	{name: "django-redis", command: debianPython + "django_redis_site.py", at: atOneAddress, quick: true},
-	{name: "django-cacheops", command: debianPython + "django_cacheops.py", at: atOneAddress},
+	{name: "django-cacheops", command: "TAG=1 " + debianPython + "django_cacheops.py", at: atOneAddress},
 	{name: "Flask-Caching", command: debianPython + "flask_cache.py", at: atOneAddress},
 	{name: "limits", command: debianPython + "limits_windows.py", at: atAnyAddress},
 	{name: "limits moving window", command: "MOVING=1 " + debianPython + "limits_windows.py", at: atAnyAddress},
-	{name: "Laravel cache", command: "php laravel_cache.php", at: atAnyAddress},
+	{name: "Laravel cache", command: "TAG=1 php laravel_cache.php", at: atAnyAddress},
 	{name: "Laravel tags", command: "php laravel_tags.php", at: atAnyAddress},
 	{name: "Laravel tags in one slot", command: "TAG=1 php laravel_tags.php", at: atAnyAddress},
 	{name: "Laravel throttle", command: "php laravel_throttle.php", at: atAnyAddress},
@@ -69,34 +69,46 @@ var frameworks = []framework{
 }
 
 // TestFrameworks runs real frameworks with the settings of docs/reference/clients.md. `make
-// frameworks` installs and runs all of them.
+// frameworks` installs and runs all of them. In the unsharded cluster none gets a hash tag.
 func TestFrameworks(t *testing.T) {
 	t.Parallel()
 	const policy = "volatile-lru" // Symfony's tags insist on one that spares keys without a TTL
-	nodes, memcached := startCluster(t, 3, "--policy", policy), freeAddr(t)
-	if out, err := exec.Command(binary, "cluster", "max-value", "1mb", "--addr", nodes.addrs()[0]).CombinedOutput(); err != nil {
+	single := newCluster(t, "").add("--single", "--policy", policy).Addr
+	sharded := startEntrances(t, "--policy", policy)
+	unsharded := startEntrances(t, append([]string{"--policy", policy}, unshardedFlags...)...)
+	if out, err := exec.Command(binary, "cluster", "max-value", "1mb", "--addr", sharded[atCluster]).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	addrs := map[string]string{
-		atSingle:  newCluster(t, "").add("--single", "--policy", policy).Addr,
-		atProxy:   startProxy(t, freeAddr(t), nodes, "--timeout", "1m", "--memcached-addr", memcached).Addr,
-		atCluster: nodes.addrs()[0], atMemcached: memcached,
-	}
+
 	for _, f := range frameworks {
 		if !f.quick && os.Getenv("FRAMEWORKS") == "" {
 			continue
 		}
+
+		untagged := f
+		untagged.command = strings.TrimPrefix(f.command, "TAG=1 ")
 		for _, place := range f.at {
-			node := addrs[atCluster]
 			if place == atSingle {
-				node = addrs[atSingle]
+				t.Run(f.name+"/"+place, func(t *testing.T) { f.try(t, place, single, single) })
+				continue
 			}
-			t.Run(f.name+"/"+place, func(t *testing.T) { f.try(t, place, addrs[place], node) })
+
+			t.Run(f.name+"/"+place, func(t *testing.T) { f.try(t, place, sharded[place], sharded[atCluster]) })
+			t.Run(f.name+"/unsharded "+place, func(t *testing.T) { untagged.try(t, place, unsharded[place], unsharded[atCluster]) })
 		}
 	}
 	if os.Getenv("FRAMEWORKS") != "" {
 		t.Run("Logins", tryLogins)
 	}
+}
+
+// startEntrances runs three nodes and a proxy, and returns an address for each place but atSingle.
+func startEntrances(t *testing.T, flags ...string) map[string]string {
+	nodes := startCluster(t, 3, flags...)
+	memcached := freeAddr(t)
+	proxy := startProxy(t, freeAddr(t), nodes, "--timeout", "1m", "--memcached-addr", memcached)
+
+	return map[string]string{atProxy: proxy.Addr, atCluster: nodes.addrs()[0], atMemcached: memcached}
 }
 
 func (f framework) try(t *testing.T, place, addr, node string) {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,11 @@ func tryLogins(t *testing.T) {
 				t.Errorf("%d of %d logins are left", kept, siteUsers)
 			}
 		})
+		t.Run(name+" unsharded", func(t *testing.T) {
+			if kept := loginsAfterCrash(t, site.driver, slices.Concat(site.flags, unshardedFlags)...); kept != siteUsers {
+				t.Errorf("%d of %d logins are left", kept, siteUsers)
+			}
+		})
 		t.Run(name+" control", func(t *testing.T) {
 			if loginsAfterCrash(t, site.driver, "--key-classes=", "--policy", "lru") == siteUsers {
 				t.Error("the trial is too easy: LRU keeps every login without a class")
@@ -46,7 +52,7 @@ func loginsAfterCrash(t *testing.T, driver string, flags ...string) int {
 	cookies := runSite(t, fmt.Sprintf("LOG_IN=%d %s", siteUsers, driver), proxy, "")
 	turnOver(t, proxy, "idle")
 
-	f.kill(f.procs[1])
+	f.kill(f.ownerOfSlot(0))
 	f.settled()
 	turnOver(t, proxy, "after")
 

@@ -1,13 +1,17 @@
-"""django-cacheops on database 1: cached queries, which a save invalidates by sets of their keys."""
+"""django-cacheops on database 1: cached queries, which a save invalidates by sets of their keys. TAG=1 gives those a hash tag."""
+import os
+
 import django
 from django.conf import settings
 
 from common import RUN, steps, url
 
+PREFIX = "{" + RUN + "}" if os.environ.get("TAG") else RUN
+
 settings.configure(
     SECRET_KEY="x", INSTALLED_APPS=["django.contrib.contenttypes", "django.contrib.auth", "cacheops"],
     DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}},
-    CACHEOPS_REDIS=url(1), CACHEOPS_PREFIX=lambda query: "{" + RUN + "}", CACHEOPS={"auth.group": {"ops": "all", "timeout": 600}})
+    CACHEOPS_REDIS=url(1), CACHEOPS_PREFIX=lambda query: PREFIX, CACHEOPS={"auth.group": {"ops": "all", "timeout": 600}})
 django.setup()
 
 from django.contrib.auth.models import Group  # noqa: E402

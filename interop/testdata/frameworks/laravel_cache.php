@@ -8,7 +8,7 @@ steps('Laravel cache', [
     },
     'putMany' => function () use ($cache, $cluster) {
         // With a cluster client Laravel 8 sends one MULTI to each node, which Redis Cluster too refuses for two slots.
-        $values = $cluster ? ['{t}x' => 'one', '{t}y' => 'two'] : ['x' => 'one', 'y' => 'two'];
+        $values = ($cluster && getenv('TAG')) ? ['{t}x' => 'one', '{t}y' => 'two'] : ['x' => 'one', 'y' => 'two'];
         $cache->putMany($values, 60);
         need($cache->many(array_keys($values)) === $values, 'not stored');
     },

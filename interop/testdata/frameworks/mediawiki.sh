@@ -5,6 +5,8 @@ mw=${MW:-/usr/share/mediawiki} addr=127.0.0.1:${WEB:-13202}
 dir=$(mktemp -d)
 trap '[ -n "$pid" ] && kill $pid; wait; rm -rf "$dir"' EXIT
 fail() { echo "FAIL MediaWiki: $1; $(cat "$dir"/cache.log 2>/dev/null | grep -a -m1 -i -E 'error|exception' | cut -c1-260)"; exit 1; }
+# All wikis share one key for a visitor's address and browser, and one on memcached cannot read what one on Redis has left there.
+curl() { command curl -A "visitor of wiki $$" "$@"; }
 export MW_CONFIG_FILE=$dir/LocalSettings.php
 php "$mw/maintenance/install.php" --dbtype sqlite --dbpath "$dir" --dbname "w$$" --confpath "$dir" --server "http://$addr" \
 	--scriptpath '' --skins Vector --pass ann-secret-12345 Wiki Ann > "$dir/log" 2>&1 || fail "$(tail -1 "$dir/log")"
