@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs real frameworks of PHP, Python, Ruby, JavaScript, Go and Java, and runs each against a
-# single node, a proxy and a cluster. Gitea and oauth2-proxy come from conda-forge, by micromamba,
+# single node, a proxy and both kinds of cluster. Gitea and oauth2-proxy come from conda-forge, by micromamba,
 # unless they are on the PATH. Usage: frameworks.sh [FLAG OF GO TEST...]
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -17,4 +17,4 @@ if ! command -v gitea >/dev/null || ! command -v oauth2-proxy >/dev/null; then
     fi
     micromamba create -q -y -p "$PWD/bin/frameworks" -c conda-forge gitea oauth2-proxy >&2
 fi
-FRAMEWORKS=all go test -C interop -count=1 -timeout 30m -v -run '^TestFrameworks$|^TestGoZerosBloom' "$@" .
+FRAMEWORKS=all go test -C interop -count=1 -timeout 45m -v -run '^TestFrameworks$|^TestGoZerosBloom' "$@" .
