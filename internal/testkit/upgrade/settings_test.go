@@ -47,7 +47,8 @@ func recordKeys(t *testing.T, r release) {
 	for _, section := range strings.Split(configurationPage(t, r), "\n### ")[1:] {
 		find := func(pattern string) []string { return regexp.MustCompile(pattern).FindStringSubmatch(section) }
 		example := find("- example: `([^:]+): ([^`]*)`")
-		s := setting{example[1], find("`(RINGCACHE_\\w+)`\n")[1], example[2]}
+		variable := "RINGCACHE_" + strings.ToUpper(strings.ReplaceAll(example[1], "-", "_"))
+		s := setting{example[1], variable, example[2]}
 		if strings.HasSuffix(s.key, "-file") && s.value == "" {
 			continue // another way to give a secret; see TestReleasedSecretsCanBeGivenAsFiles
 		}

@@ -58,7 +58,6 @@ func Markdown() string {
 			example += " with `after-crash: keep`"
 		}
 		row("example", example)
-		row("flag and variable", fmt.Sprintf("`--%s`, `%s`", k.Name, k.Env()))
 	}
 	return b.String()
 }
@@ -68,7 +67,7 @@ const docsHead = `# Configuration
 <!-- Written by make docs from cmd/cli/internal/config; a test keeps it current. -->
 
 A value comes from a flag, else from the environment, else from the YAML file
-(` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from the [profile](../operate/production.md#the-profile), else from its default. The names are the
+(` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from the [profile](profile.md), else from its default. The names are the
 same everywhere: ` + "`max-memory`" + ` in YAML, ` + "`--max-memory`" + ` as a flag,
 ` + "`RINGCACHE_MAX_MEMORY`" + ` as a variable. A node or proxy logs a warning when a variable
 overrides a value of the file. Commands that connect have
