@@ -13,7 +13,7 @@ import (
 )
 
 // patience bounds the preparations, and each wait for ring-cache to settle.
-const patience = 5 * time.Minute
+const patience = 20 * time.Minute
 
 // site is one system as it is installed, and the application's client of it. It belongs to one goroutine, except for client.
 type site struct {
