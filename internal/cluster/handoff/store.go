@@ -75,7 +75,9 @@ type Import struct {
 	Overlaps bool
 	// Afresh says that the slot has been elsewhere, so that a window which is still open ends.
 	Afresh bool
-	Lent   bool // the source keeps what finds no room here
+	// Continues says that the source took the slot from this node, so its entries include all that was written here.
+	Continues bool
+	Lent      bool // the source keeps what finds no room here
 	// Reserve says that it keeps all entries, until this node has settled them as its copies.
 	Reserve bool
 	// Saved: it does so for a restart, in its warm file.

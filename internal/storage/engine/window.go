@@ -202,7 +202,9 @@ func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
 // That import is not refused the keys that were touched so far: its source may have written them since, and the merge
 // has compared it with the change log. The imports that were open before still are. This needs a log that lists all
 // those changes, and a slot that is not served: else a change could fall between the merge and this call.
-func (e *Engine) RenewWindow(slot uint16) (gen uint64) {
+//
+// A source that has continued the slot from here has had those changes, and needs no log.
+func (e *Engine) RenewWindow(slot uint16, continued bool) (gen uint64) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 
@@ -215,7 +217,7 @@ func (e *Engine) RenewWindow(slot uint16) (gen uint64) {
 	listed := s.log.unlisted != nil && s.log.unlisted[i] < old.opened
 
 	// Where arrivals replace entries, only the filter protects the new ones.
-	if old.n > 0 && listed && !old.replace && !s.served(i) {
+	if (continued || (old.n > 0 && listed)) && !old.replace && !s.served(i) {
 		st.win = &window{gen: e.windowGen.Add(1), opened: old.opened, max: old.max, listsFrom: old.listsFrom, earlier: old}
 
 		// A flush reaches the nodes one after the other, so the source may not have had it yet.

@@ -223,12 +223,12 @@ func TestLaterImportWasRefusedKeysThatItsSourceHadWritten(t *testing.T) {
 	e.SetServing(1, true)
 	first := e.OpenWindow(1, 100)
 	e.Delete(1, []byte("before"))
-	if e.RenewWindow(1) != first {
+	if e.RenewWindow(1, false) != first {
 		t.Error("the window of a served slot was renewed")
 	}
 
 	e.SetServing(1, false)
-	second := e.RenewWindow(1)
+	second := e.RenewWindow(1, false)
 	e.SetServing(1, true)
 	e.Delete(1, []byte("after"))
 

@@ -427,10 +427,18 @@ var mutants = []mutant{
 	{
 		name:  "the import after a return refuses keys from before the cut",
 		file:  "transfer/transfer.go",
-		right: "cmp.Or(t.eng.RenewWindow(slot), open.gen)",
+		right: "cmp.Or(t.eng.RenewWindow(slot, in.Continues), open.gen)",
 		wrong: "cmp.Or(open.gen)",
 		pkg:   "../testkit/clustertest",
 		test:  "TestScripts/cutinimport",
+	},
+	{
+		name:    "a slot that comes back ends the import from its first giver",
+		file:    "handoff/open.go",
+		right:   "afresh && !resumes && n == 0",
+		wrong:   "afresh && n == 0",
+		script:  "slot-comes-back-to-its-second-owner",
+		finding: "lost",
 	},
 	{
 		name:  "a first TTL makes a new value count as a modification of the old one",
