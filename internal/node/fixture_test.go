@@ -66,6 +66,16 @@ func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return n
 // alone opens and starts a node without peers.
 func alone(t testing.TB, change func(*Options)) *Node {
 	t.Helper()
+	n := unstarted(t, change)
+	if err := n.Start(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// unstarted is alone before its start. The loops of a started node read its fields, so a test may set them only now.
+func unstarted(t testing.TB, change func(*Options)) *Node {
+	t.Helper()
 	o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, ClusterName: "test", MaxMemory: 64 << 20, DrainTimeout: time.Minute}}
 	o.Engine.Seed = 1
 	if change != nil {
@@ -80,9 +90,6 @@ func alone(t testing.TB, change func(*Options)) *Node {
 			t.Error(err)
 		}
 	})
-	if err := n.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
 	return n
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // A peer that takes no messages costs at most its queue: what is beyond is dropped
@@ -58,14 +59,22 @@ func (h *hearing) Publish(channel, message []byte, shard bool) int {
 	return 2
 }
 
+func (h *hearing) Suspect(bool) {}
+func (h *hearing) NoteTurn()    {}
+
 func (h *hearing) PublishRelayed(_ string, channel, message []byte) int {
 	return h.Publish(channel, message, false)
 }
 
 func TestPublish(t *testing.T) {
-	n := alone(t, nil)
+	n := unstarted(t, nil) // its loops would need a whole server
 	h := &hearing{}
 	n.front = h
+	n.active.Store(true)
+	if err := n.setState(topology.Active); err != nil {
+		t.Fatal(err)
+	}
+
 	for _, tc := range []struct {
 		args []string
 		want string
@@ -112,8 +121,7 @@ func TestPublish(t *testing.T) {
 		t.Error(got)
 	}
 	n.eng.SetServing(ring.Slot([]byte("s")), true)
-	n.front = nil
-	if !n.Exec(&fakeSession{}, command.Lookup([]byte("publish")), [][]byte{[]byte("PUBLISH"), []byte("c"), []byte("m")}, &w, false) {
+	if !alone(t, nil).Exec(&fakeSession{}, command.Lookup([]byte("publish")), [][]byte{[]byte("PUBLISH"), []byte("c"), []byte("m")}, &w, false) {
 		t.Error("PUBLISH leaves its loop")
 	}
 }
