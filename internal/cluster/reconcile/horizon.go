@@ -77,9 +77,10 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 			h.rewritten = min(h.listed, other.timed())
 		}
 		h.listed = 1
-		if taken := b.takenAt(other); taken != never { // it has judged them by the earlier ones
-			h.listed = taken
-		}
+	}
+	if taken := b.takenAt(other); taken != never { // it has judged them by the earlier ones
+		h.listed = max(h.listed, taken)
+		h.unlisted = max(h.unlisted, taken)
 	}
 	if _, isHeir := other.leftBehindBy(b); isHeir {
 		first := slices.MinFunc(other.Given, func(x, y Given) int { return cmp.Compare(x.At, y.At) })

@@ -51,6 +51,16 @@ func TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged(t *testing.T) {
 			c.History = c.With(crash)
 			o.Changes.Keys = setAt(7, 2000)
 		}, "78 78"},
+		{"the giver had been in a warm file, and had written one since", func(o, c *Branch) {
+			o.Restored = 1000
+			c.Restored = 1000
+			o.Changes.Keys = setAt(7, 2000)
+		}, "78 78"},
+		{"or had made an unlisted change since", func(o, c *Branch) {
+			o.Restored = 1000
+			c.Restored = 1000
+			o.Changes.Unlisted = 2000
+		}, "78 78"},
 		{"an unclaimed reserve repeats a change of the giver", func(_, c *Branch) { c.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 2000}} }, "78 78"},
 		{"or an unlisted one", func(_, c *Branch) { c.Changes.Unlisted = 3100 }, "78 78"},
 		{"an early change may be from a third holder", func(_, c *Branch) {

@@ -441,6 +441,14 @@ var mutants = []mutant{
 		finding: "lost",
 	},
 	{
+		name:  "the giver's own changes count against its reserve",
+		file:  "reconcile/horizon.go",
+		right: "h.listed = max(h.listed, taken)",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged",
+	},
+	{
 		name:  "a first TTL makes a new value count as a modification of the old one",
 		file:  "../storage/engine/changes.go",
 		right: "} else if m.redated {",
