@@ -172,6 +172,7 @@ func (t *Txn) setReplica(w *write) error {
 		times.heated = secondOf(w.now) // owners tell nothing of empty slots
 	}
 	s.setHasReplicas(true)
+	s.noteHoles()
 	t.mutated()
 	return nil
 }
@@ -181,6 +182,9 @@ func (t *Txn) setReplica(w *write) error {
 func (s *shard) evictReplicas(now int64) bool {
 	if !s.e.replicasExceed() {
 		return false
+	}
+	if s.closeHolesOfMirror(now) {
+		return true
 	}
 	if s.e.KeepsReplicas() {
 		return s.trimReplicas(now)

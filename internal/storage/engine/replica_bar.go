@@ -139,6 +139,10 @@ func (e *Engine) hasRoomForReplica(size, now int64) bool {
 // hasUnused reports whether the engine would not be full with so many bytes more.
 func (e *Engine) hasUnused(size int64) bool {
 	ceiling := e.ceiling.Load()
+	if isMirror(e) {
+		return e.replicas.mirror.fits(e.used.Load(), size, ceiling-e.headroom())
+	}
+
 	return e.used.Load()+size < ceiling-ceiling/fullPart
 }
 

@@ -46,6 +46,7 @@ type replicaTotals struct {
 	evictions atomic.Int64 // see EvictedReplicas
 	evictedAt atomic.Int64 // the same
 	survey    replicaSurvey
+	mirror    mirror
 }
 
 // KeepsReplicas reports whether copies have a share of the memory.
