@@ -145,14 +145,15 @@ func (r *run) beginMove(ctx context.Context, f *fault) (*moving, error) {
 		if err := s.Start(ctx, mover); err != nil {
 			return nil, err
 		}
-		m = s.follow(ctx, "cluster", "wait", "--nodes", fmt.Sprint(s.members), "--timeout", settleLimit.String())
+		m = s.follow(ctx, "cluster", "wait", "--healthy", "--nodes", fmt.Sprint(s.members), "--timeout", settleLimit.String())
 		m.machineOut = (f.move.kind == comeback) && !rebuilt
 	}
 
-	if f.move.into > 0 {
+	// Most moves of an unsharded cluster only fill a replica.
+	if (f.move.into > 0) && !s.unsharded {
 		r.watch.awaitOtherShare(ctx, witness, mover, before)
-		_ = proc.Pause(ctx, f.move.into) // if ctx has ended, the fault fails
 	}
+	_ = proc.Pause(ctx, f.move.into) // if ctx has ended, the fault fails
 
 	return m, nil
 }

@@ -32,6 +32,7 @@ type options struct {
 	sessions int
 
 	nodes        int
+	placement    string
 	nodeFlags    []string
 	proxyFlags   []string
 	healthChecks bool
@@ -53,6 +54,7 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 	flags.IntVar(&o.busy, "busy", 0, "how many processes keep the machine busy")
 	flags.IntVar(&o.sessions, "sessions", 1500, "how many sessions there are; a tenth as many locks, and as many counters, come on top")
 	flags.IntVar(&o.nodes, "nodes", minNodes, "how many nodes there are; one more machine joins and drains")
+	flags.StringVar(&o.placement, "placement", drawnPlacement, "sharded, unsharded, or drawn: unsharded for every fourth seed")
 	nodeFlags := flags.String("node-flags", "", "further flags of each node, such as '--warm-rate 50'")
 	proxyFlags := flags.String("proxy-flags", "", "further flags of each proxy")
 	flags.BoolVar(&o.healthChecks, "health-checks", true, "each machine sends one GET a second through its own proxy")
@@ -95,6 +97,9 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 		return nil, fmt.Errorf("-sessions must be from %d to %d", sessionsPerLock, maxSessions)
 	}
 
+	if err := checkPlacement(o.placement); err != nil {
+		return nil, err
+	}
 	if _, err := o.faults(0); err != nil {
 		return nil, fmt.Errorf("-script: %w", err)
 	}

@@ -36,9 +36,9 @@ func newRows() *rows {
 
 func rowKey(number int64) string { return "row:" + strconv.FormatInt(number, 10) }
 
-// fill stores new rows until each node has evicted some more.
-func (r *rows) fill(ctx context.Context, w *watch, members int) error {
-	for machine := range members {
+// fill stores new rows until each of some nodes has evicted some more.
+func (r *rows) fill(ctx context.Context, w *watch, owners []int) error {
+	for _, machine := range owners {
 		before := ""
 		err := proc.PollEach(ctx, time.Millisecond, fillLimit, func(ctx context.Context) error {
 			evicted, err := w.infoField(ctx, machine, "stats", "evicted_keys")

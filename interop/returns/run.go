@@ -51,9 +51,9 @@ func runSeed(ctx context.Context, o *options, seed uint64, out io.Writer) error 
 	if err := os.MkdirAll(r.folder, 0o755); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "seed %d, %d nodes, %d busy processes: %v\n", seed, o.nodes, o.busy, faults)
+	fmt.Fprintf(out, "seed %d, %d nodes, unsharded: %t, %d busy processes: %v\n", seed, o.nodes, o.isUnsharded(seed), o.busy, faults)
 
-	if r.site, err = newSite(ctx, o, r.folder); err != nil {
+	if r.site, err = newSite(ctx, o, seed); err != nil {
 		return err
 	}
 	defer r.site.close()
@@ -116,7 +116,7 @@ func (r *run) startApplication(ctx context.Context) (stop func()) {
 
 // prepare fills the nodes for the first time, which is quicker before the machine is made busy.
 func (r *run) prepare(ctx context.Context, busy int) error {
-	if err := r.rows.fill(ctx, r.watch, r.site.members); err != nil {
+	if err := r.fill(ctx); err != nil {
 		return err
 	}
 	if err := r.awaitAnswers(ctx, 0); err != nil {
@@ -129,15 +129,28 @@ func (r *run) prepare(ctx context.Context, busy int) error {
 	return r.site.keepBusy(ctx, busy)
 }
 
+// fill stores rows until each owner evicts.
+func (r *run) fill(ctx context.Context) error {
+	owners, err := r.site.owners(ctx)
+	if err != nil {
+		return err
+	}
+
+	return r.rows.fill(ctx, r.watch, owners)
+}
+
 // round takes a full cluster with complete replicas through one fault, and judges all calls since the round before.
 func (r *run) round(ctx context.Context, f *fault) error {
 	if err := r.site.provideFor(ctx, f.move); err != nil {
 		return err
 	}
-	if err := r.rows.fill(ctx, r.watch, r.site.members); err != nil {
+	if err := r.fill(ctx); err != nil {
 		return err
 	}
 	if err := r.site.awaitReplicated(ctx); err != nil {
+		return err
+	}
+	if err := r.aimAtPrimary(ctx, f); err != nil {
 		return err
 	}
 
@@ -157,6 +170,7 @@ func (r *run) round(ctx context.Context, f *fault) error {
 	}
 
 	if err := r.inject(ctx, f); err != nil {
+		r.site.DumpGoroutines(ctx)
 		return err
 	}
 

@@ -41,20 +41,28 @@ type site struct {
 	spare   int // the last machine, which joins and drains
 	members int // how many machines, from the first, belong to the cluster
 
+	unsharded bool
+
 	spinners proc.Group
 }
 
-// newSite starts the nodes, whose logs go into a folder. close must follow.
-func newSite(ctx context.Context, o *options, folder string) (*site, error) {
+// newSite starts the nodes of a seed. close must follow.
+func newSite(ctx context.Context, o *options, seed uint64) (*site, error) {
+	replicas := 1
+	if o.isUnsharded(seed) {
+		replicas = minNodes - 1
+	}
+
 	cluster, err := machines.StartRing(ctx, machines.Layout{
 		Binary:    o.binary,
 		Flags:     o.nodeFlags,
 		Machines:  o.nodes,
-		Replicas:  1,
+		Replicas:  replicas,
+		Unsharded: o.isUnsharded(seed),
 		Memory:    o.memory,
 		Networked: true,
 		Files:     o.files,
-		Logs:      folder,
+		Logs:      o.folder(seed),
 		Patience:  settleLimit,
 	})
 	if err != nil {
@@ -67,7 +75,7 @@ func newSite(ctx context.Context, o *options, folder string) (*site, error) {
 		return nil, err
 	}
 
-	return &site{Cluster: cluster, spare: spare, members: o.nodes}, nil
+	return &site{Cluster: cluster, spare: spare, members: o.nodes, unsharded: o.isUnsharded(seed)}, nil
 }
 
 // running returns the machines whose node runs.
