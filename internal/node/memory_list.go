@@ -30,6 +30,9 @@ func (m *memory) bookCopy(slots int, keys, each int64) (giveBack func()) {
 	if !m.n.o.WholeProcess || keys <= listGranted/2 {
 		return func() {}
 	}
+	if m.n.o.Unsharded() {
+		slots = 1
+	}
 	return m.book(ledger.Changes, int64(slots)*historyBytes+keys*each)
 }
 

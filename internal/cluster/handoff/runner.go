@@ -134,6 +134,9 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.rec.Suspect(suspects || t.anyLeaves())
 	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
+	if r.o.Unsharded && r.b.lost.Has(0) && !suspects {
+		r.rec.Lighten()
+	}
 	r.publishSteps()
 	r.opening.note(r.b)
 	r.noteWaits()

@@ -90,7 +90,7 @@ func (t *Targets) owned(i int) (s Set) {
 	return s
 }
 
-// owners tells of each member whether it owns any slot.
+// owners tells of each member whether it owns any slot. In an unsharded cluster, each that could take over counts.
 func (t *Targets) owners() map[topology.NodeID]bool {
 	owns := make([]bool, len(t.Members))
 	for _, o := range t.Owner {
@@ -100,7 +100,8 @@ func (t *Targets) owners() map[topology.NodeID]bool {
 	}
 	out := make(map[topology.NodeID]bool, len(owns))
 	for i, m := range t.Members {
-		out[m.ID] = owns[i]
+		standsBy := (t.View != nil) && t.View.Unsharded() && (t.View.Member(i).State == topology.Active)
+		out[m.ID] = owns[i] || standsBy
 	}
 	return out
 }

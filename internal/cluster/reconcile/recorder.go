@@ -29,6 +29,8 @@ const (
 	// loneChanges is how many changes a node lists that knows of no other and looks for none.
 	// Most such nodes stay alone, and must not pay for a log.
 	loneChanges = engine.MaxCounted
+	// lightList is how many changed keys a node can copy without making room.
+	lightList = 1 << 16
 	// maxAbsent bounds the nodes that are waited for; further ones are not.
 	maxAbsent = 256
 )
@@ -201,6 +203,15 @@ func (r *Recorder) Borrow() {
 func (r *Recorder) Moving() {
 	if now := r.log.Now(); now < r.until {
 		r.until = now + linger
+	}
+}
+
+// Lighten precedes the handover of all keys at once. Their list goes along, and a full node evicts to copy it, at both ends.
+// So a long one is given up if no branch is left that it would have to judge.
+func (r *Recorder) Lighten() {
+	now := r.log.Now()
+	if keys, _, _ := r.log.Listed(); (keys > lightList) && (len(r.absent) == 0) && !r.doubts {
+		r.log.TrimChanges(now)
 	}
 }
 

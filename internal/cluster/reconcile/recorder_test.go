@@ -146,3 +146,26 @@ func TestLogEndedBeforeASlowSaverWasBack(t *testing.T) {
 		}
 	}
 }
+
+func TestLongListIsGivenUpOnlyIfNothingNeedsIt(t *testing.T) {
+	for name, tc := range map[string]struct {
+		keys    int64
+		prepare func(*Recorder)
+		trims   int
+	}{
+		"it is long":       {lightList + 1, func(*Recorder) {}, 1},
+		"it is short":      {lightList, func(*Recorder) {}, 0},
+		"a member is away": {lightList + 1, func(r *Recorder) { r.Expect(topology.NodeID{1}, 0) }, 0},
+		"entries fade":     {lightList + 1, (*Recorder).Doubt, 0},
+	} {
+		log := &fakeLog{now: 1e12}
+		r := NewRecorder(log, true)
+		tc.prepare(r)
+
+		log.keys = tc.keys
+		r.Lighten()
+		if log.trims != tc.trims {
+			t.Errorf("%s: the list was trimmed %d times, want %d", name, log.trims, tc.trims)
+		}
+	}
+}

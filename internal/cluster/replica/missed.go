@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -247,6 +248,7 @@ func (t *target) holding(slot uint16) holding { return holding{t.peer.Process(),
 // noteState follows the state of a slot. mu is held.
 func (t *target) noteState(slot uint16, from, to slotCopy) {
 	switch {
+	case (t.s.eng.Sharding == ring.Unsharded) && (slot != 0): // it has no keys, and would take the place of the one that has
 	case from >= copyFills && to < copyFills:
 		now := t.s.eng.Now()
 		t.s.missed.end(t, slot, from, t.unqueuedSince(slot, from, now-feedLag), now)

@@ -188,3 +188,24 @@ func TestLoneNodeIsConvertedUnlessASeedRefusesIt(t *testing.T) {
 		})
 	}
 }
+
+func TestListOfChangesEndsOnceAReplicaIsBack(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		withPlacement(s, dir, ring.NameUnsharded)
+		s.Add("a")
+		s.Add("b", "a")
+		s.Settled()
+
+		s.Stop("b")
+		s.Add("b", "a")
+		s.Settled()
+		time.Sleep(time.Minute)
+		storeOfAllKinds(t, s, "a")
+
+		info, _ := s.Follow(3, "a", "INFO", "everything")
+		if !strings.Contains(info.Text(), "ringcache_changelog_keys:0\r\n") {
+			t.Error("changed keys are listed although nobody is away, want none")
+		}
+	})
+}
