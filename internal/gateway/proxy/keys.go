@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -22,12 +23,14 @@ const errKeysMove = "TRYAGAIN keys are moving between nodes, and cannot all be l
 // listing is the rounds of one KEYS.
 type listing struct {
 	keys    []resp.Value
+	most    int64                // of the replies to DBSIZE
 	covered [ring.Slots / 8]byte // the slots whose keys are all among them
 }
 
 // add takes a node's reply, and its bitmaps of slots.
 func (l *listing) add(reply, before, after resp.Value) {
 	l.keys = append(l.keys, reply.Elems...)
+	l.most = max(l.most, reply.Int)
 	if isError(before) || isError(after) {
 		return
 	}
@@ -47,7 +50,7 @@ func (l *listing) dropRepeated() {
 	l.keys = slices.CompactFunc(l.keys, func(a, b resp.Value) bool { return bytes.Equal(a.Str, b.Str) })
 }
 
-// keys is KEYS over ring-cache.
+// keys is KEYS over ring-cache, and DBSIZE over an unsharded cluster.
 func (u *upstream) keys(ctx context.Context, j *job) resp.Value {
 	var all listing
 	began := time.Now()
@@ -67,6 +70,9 @@ func (u *upstream) keys(ctx context.Context, j *job) resp.Value {
 
 	if isError(failure) {
 		return failure
+	}
+	if j.Spec.ID == command.DBSize {
+		return resp.Value{Kind: resp.Integer, Int: all.most}
 	}
 
 	return resp.Value{Kind: resp.Array, Elems: all.keys}

@@ -33,8 +33,11 @@ func (u *upstream) scan(ctx context.Context, j *job) resp.Value {
 		return errorValue("ERR invalid cursor")
 	case len(j.Args)%2 != 0:
 		return errorValue("ERR syntax error")
+	case u.sharding() == ring.Unsharded:
+		return u.scanOneSlot(ctx, *j, cursor)
 	case u.shape.Load().native:
-		return u.scanSlots(ctx, *j, cursor)
+		reply, _ := u.scanSlots(ctx, *j, cursor)
+		return reply
 	}
 	_ = u.refresh(ctx, freshTable) // the old table may do
 	nodes, at := u.nodes(), cursor%(1<<nodeBits)
@@ -56,11 +59,24 @@ func (u *upstream) scan(ctx context.Context, j *job) resp.Value {
 	}
 }
 
+// scanOneSlot is scanSlots for an unsharded cluster. There an empty page would look like an empty cache to a careless
+// client, so it waits for the new primary, for half of the timeout.
+func (u *upstream) scanOneSlot(ctx context.Context, j job, cursor uint64) resp.Value {
+	for began := time.Now(); ; {
+		reply, moving := u.scanSlots(ctx, j, cursor)
+		if !moving || (time.Since(began) > u.p.o.Timeout/2) {
+			return reply
+		}
+
+		_ = u.refresh(ctx, 0) // the old table may do
+	}
+}
+
 // scanSlots is SCAN over ring-cache. The cursor never passes a slot that no node has answered for.
-func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) resp.Value {
+func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) (_ resp.Value, moving bool) {
 	tag, cursor := cursor>>tagShift, cursor%(1<<tagShift)
 	if tag > tags {
-		return page(0, nil)
+		return page(0, nil), false
 	}
 	sharding := u.sharding()
 	withSlots := "WITHSLOTS"
@@ -73,10 +89,10 @@ func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) resp.Val
 	if slices.ContainsFunc(replies, isError) { // an earlier release, or a wrong command
 		j.Args = j.Args[:len(j.Args)-1]
 		if i := slices.IndexFunc(replies, func(v resp.Value) bool { return isError(v) && resp.ReplyError(v.Str).Code() != "ERR" }); i >= 0 {
-			return replies[i]
+			return replies[i], false
 		}
 		_, replies = u.askAll(ctx, &j)
-		return mergePages(sharding, replies, maxCursor)
+		return mergePages(sharding, replies, maxCursor), false
 	}
 	first, pages := cursor>>positionBits, make([]resp.Value, len(replies))
 	var coveredBy []uint8 // tags, from slot first on
@@ -93,19 +109,19 @@ func (u *upstream) scanSlots(ctx context.Context, j job, cursor uint64) resp.Val
 	merged := mergePages(sharding, pages, gap<<positionBits)
 	switch next := cursorOf(merged) % (1 << tagShift); {
 	case isError(merged):
-		return merged
+		return merged, false
 	// No node answers for the first slot, which is moving. The client gets the same cursor back.
 	case gap == first:
 		await.Sleep(ctx, scanPause)
-		return page(max(tag, 1)<<tagShift|cursor, nil) // 0 would end the iteration
+		return page(max(tag, 1)<<tagShift|cursor, nil), true // 0 would end the iteration
 	// The slot has changed its owner between two pages. It starts over, since SCAN may repeat keys but
 	// not miss any.
 	case uint32(cursor) != 0 && tag != 0 && tag != uint64(coveredBy[0]):
-		return page(tag<<tagShift|first<<positionBits, nil)
+		return page(tag<<tagShift|first<<positionBits, nil), false
 	case uint32(next) != 0:
-		return page(uint64(coveredBy[next>>positionBits-first])<<tagShift|next, merged.Elems[1].Elems)
+		return page(uint64(coveredBy[next>>positionBits-first])<<tagShift|next, merged.Elems[1].Elems), false
 	default:
-		return page(next, merged.Elems[1].Elems)
+		return page(next, merged.Elems[1].Elems), false
 	}
 }
 

@@ -226,3 +226,36 @@ func TestUnshardedTrafficIsChargedToTheSlotThatHasTheKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestListsOfAnUnshardedClusterAreWholeWhileItsPrimaryStops(t *testing.T) {
+	withUnsharded(t, func(t *testing.T, s *site) {
+		const keys = 2000
+		c := s.dial(s.proxy("p", Options{}).Addr())
+		c.want("MSET"+numbered(" k%d v", keys), "OK")
+		time.Sleep(time.Second)
+
+		// Each message takes so long that many calls meet the time in which no node serves.
+		s.Net.Latency(5 * time.Millisecond)
+		stopped := make(chan struct{})
+		go func() { // ends with the stop
+			defer close(stopped)
+			s.Stop("a")
+		}()
+
+		for over := false; !over; {
+			c.want("DBSIZE", fmt.Sprint(keys))
+			c.wantEval(fmt.Sprint(keys), "return redis.call('DBSIZE')", "0")
+
+			seen := map[string]int{}
+			if c.scanFrom("0", 1, seen); len(seen) == 0 {
+				t.Error("the first page of SCAN is empty")
+			}
+
+			select {
+			case <-stopped:
+				over = true
+			default:
+			}
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -75,7 +76,8 @@ func isError(v resp.Value) bool { return v.Kind == resp.Error }
 
 // everywhere executes a command on all nodes, and combines the replies as its tips say.
 func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
-	if j.Spec.ID == command.Keys && u.shape.Load().native {
+	countsOneSlot := (j.Spec.ID == command.DBSize) && (u.sharding() == ring.Unsharded) // which is all or nothing
+	if (j.Spec.ID == command.Keys && u.shape.Load().native) || countsOneSlot {
 		return u.keys(ctx, j)
 	}
 

@@ -21,7 +21,11 @@ import (
 func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
 	if tx.Spans() { // only a script that lists keys has one in a cluster
 		tx.Unlock()
-		r.w.Error(errWideImport)
+		if d.unsharded() {
+			r.w.Error(errListsInImport)
+		} else {
+			r.w.Error(errWideImport)
+		}
 		return nil, answered
 	}
 

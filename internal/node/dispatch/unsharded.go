@@ -13,7 +13,8 @@ import (
 // what is left to accept all that a single node accepts, and to keep cluster clients working.
 
 const (
-	errListsInImport = "TRYAGAIN slot 0 is still arriving from its previous owner, and the transaction is about all keys; repeat it"
+	// The proxy and the SDK know these words, and repeat the request by themselves.
+	errListsInImport = "TRYAGAIN slot 0 has moved and is still arriving, and the request is about all keys; repeat it"
 	errShardedScan   = replycode.Mismatch + " " + replycode.NeedsUnsharded
 )
 
