@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -73,6 +74,9 @@ func (l *losses) noteCensus(c handoff.Census) {
 	}
 	sum.keys += c.Entries
 	sum.slots++
+	if l.n.o.Unsharded() { // the other slots come along, without a census
+		sum.slots = ring.Slots
+	}
 }
 
 // formerMember returns the member that a process was, or the zero Member.

@@ -34,17 +34,31 @@ func (b *Barrier) lagsOf(slots *Set) map[uint16][]reconcile.Lag {
 	return lags
 }
 
-// attachLags gives them to branches that were just exported, if copies may have taken their place.
-func (b *Barrier) attachLags(exported *Set) {
+// wasAway tells whether copies may have taken the place of a node lately.
+func wasAway(b *Barrier) bool {
 	now := b.now()
-	wasAway := b.rechecking || now.Sub(b.rechecked) < KeepFor || now.Sub(b.healed) < KeepFor
-	if !wasAway {
+
+	return b.rechecking || (now.Sub(b.rechecked) < KeepFor) || (now.Sub(b.healed) < KeepFor)
+}
+
+// attachLags gives them to the exported branches of some slots, if copies may have taken their place. That includes
+// branches from before the absence, whose agreement may never have arrived.
+func (b *Barrier) attachLags(asked []Range) {
+	if !wasAway(b) {
 		return
 	}
 
-	for slot, lags := range b.lagsOf(exported) {
+	var lacking Set
+	for slot := range SlotsOf(asked) {
+		if c, ok := b.exported[slot]; ok && !c.hasOwnLags {
+			lacking.Add(slot)
+		}
+	}
+
+	for slot, lags := range b.lagsOf(&lacking) {
 		c := b.exported[slot]
 		c.Branch = c.WithLags(append(slices.Clip(c.Lags), lags...))
+		c.hasOwnLags = true
 		b.exported[slot] = c
 	}
 }

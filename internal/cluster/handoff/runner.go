@@ -134,7 +134,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.rec.Suspect(suspects || t.anyLeaves())
 	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
-	if r.o.Unsharded && r.b.lost.Has(0) && !suspects {
+	if r.o.Unsharded && t.leaves(r.o.Self.ID) && r.b.lost.Has(0) && !suspects && !wasAway(r.b) {
 		r.rec.Lighten()
 	}
 	r.publishSteps()

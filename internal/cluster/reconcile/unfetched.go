@@ -155,3 +155,36 @@ func NeverServedBy(process uint64, branches []Branch) {
 		}
 	}
 }
+
+// RestoreUnheardReserves is for a giver that was cut off before its agreement arrived. It takes its taker for dead, and
+// serves the reserve in its place. Meanwhile the taker serves copies of the giver, so each would give way to the other.
+// But only the reserve has a past, and it lacks no change of that taker's that its log does not list. So it is the original.
+func RestoreUnheardReserves(branches []Branch) {
+	for i := range branches {
+		b := &branches[i]
+		unheard := func(g Gap) bool {
+			standsInForKeeper := func(o Branch) bool { return o.Covers(g.Holder) && o.isCopiesOf(g.Successor, b) }
+
+			return g.Copied && !g.Mixed && !g.Withheld && b.hasPastBefore(g) && slices.ContainsFunc(branches, standsInForKeeper)
+		}
+
+		if slices.ContainsFunc(b.Gaps, unheard) {
+			b.History = b.Without(unheard)
+			b.forgetBirth()
+		}
+	}
+}
+
+// isCopiesOf tells whether b began as copies of what a process held in another branch.
+func (b *Branch) isCopiesOf(process uint64, other *Branch) bool {
+	return slices.ContainsFunc(b.Gaps, func(g Gap) bool {
+		return g.Copied && (g.Holder.Process == process) && other.Covers(g.Holder) && !b.hasPastBefore(g)
+	})
+}
+
+// hasPastBefore tells whether the log of b reaches back behind a takeover. That of ordinary copies begins with it.
+func (b *Branch) hasPastBefore(g Gap) bool {
+	earlier := g.At - clearlyLater
+
+	return (b.FirstChange() < earlier) || ((b.Changes.Unlisted != 0) && (b.Changes.Unlisted < earlier))
+}

@@ -251,7 +251,12 @@ func (t *target) noteState(slot uint16, from, to slotCopy) {
 	case (t.s.eng.Sharding == ring.Unsharded) && (slot != 0): // it has no keys, and would take the place of the one that has
 	case from >= copyFills && to < copyFills:
 		now := t.s.eng.Now()
-		t.s.missed.end(t, slot, from, t.unqueuedSince(slot, from, now-feedLag), now)
+		unqueued := now - feedLag
+		if to == copyInSync { // a final sync has emptied the feed, and the slot is not served any more
+			unqueued = now + 1
+		}
+
+		t.s.missed.end(t, slot, from, t.unqueuedSince(slot, from, unqueued), now)
 		t.s.missed.addOverflow(t, slot)
 		t.ending = true
 	case from < copyFills && to >= copyFills:

@@ -40,10 +40,11 @@ func (s *shard) closeHolesOfMirror(now int64) bool {
 		return false
 	}
 
+	// The entries of a former primary have become copies in the queues in which they were.
 	var best, most uint32
 	for id := range s.segs {
 		g := &s.segs[id]
-		if holes := g.size - g.live; (g.queue == replicas) && (holes > most) && (holes >= g.size/holeyPart) {
+		if holes := g.size - g.live; (g.judged != 0) && (holes > most) && (holes >= g.size/holeyPart) {
 			best = uint32(id)
 			most = holes
 		}

@@ -89,3 +89,38 @@ func TestRefillFillsAMirrorAsFarAsItsOwnerIs(t *testing.T) {
 		t.Errorf("the refill has ended at %d keys, want %d or more", got, mirrorKeys)
 	}
 }
+
+func TestFormerPrimaryKeepsAllThatItsOwnerKeeps(t *testing.T) {
+	const owned = mirrorKeys - mirrorKeys/16
+
+	e := newMirror(t)
+	random := rand.New(rand.NewPCG(1, 1))
+	value := make([]byte, mirrorValue)
+
+	keys := make([]int, owned)
+	for i := range 3 * owned {
+		if i == owned {
+			e.SetServing(0, true)
+			e.SetServing(0, false)
+			e.SetReplica(0, true)
+		}
+
+		place := i
+		if i >= owned {
+			place = random.IntN(owned)
+			tx := e.LockAny(0)
+			tx.Invalidate(keyFor(keys[place]))
+			tx.Unlock()
+		}
+
+		keys[place] = i
+		if err := storeReplica(e, 0, Replica{Key: keyFor(i), Value: value}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got := e.SlotStats(0).Keys; got != owned {
+		t.Errorf("it has %d keys, want its owner's %d", got, owned)
+	}
+	verifyAll(t, e)
+}

@@ -449,6 +449,22 @@ var mutants = []mutant{
 		test:  "TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged",
 	},
 	{
+		name:    "a reserve gives way to copies of itself",
+		file:    "handoff/open.go",
+		right:   "reconcile.RestoreUnheardReserves(branches)",
+		wrong:   "",
+		script:  "giver-is-cut-off-as-it-agrees",
+		finding: "lost",
+	},
+	{
+		name:    "an export from before an absence does not tell what its copies lack",
+		file:    "handoff/lags.go",
+		right:   "ok && !c.hasOwnLags",
+		wrong:   "ok && !c.hasOwnLags && b.now().Equal(c.since)",
+		script:  "giver-freezes-as-it-agrees",
+		finding: "lost",
+	},
+	{
 		name:  "a first TTL makes a new value count as a modification of the old one",
 		file:  "../storage/engine/changes.go",
 		right: "} else if m.redated {",

@@ -134,6 +134,14 @@ func (x *stumbling) takeAway(how string) {
 func (x *stumbling) beginMove() {
 	w := x.w
 	mover := Act{Words: []string{x.mover.name}, Options: map[string]string{"together": "yes"}}
+	victims := w.responsive([]string{x.victim.name})
+	if (x.options["upset"] == "agreement") && (len(victims) > 0) { // the moment is that of its first agreement
+		victims[0].lostAgreement.Store(false)
+		victims[0].losesAgreement.Store(true)
+		defer victims[0].losesAgreement.Store(false)
+		defer w.await(time.Minute, victims[0].lostAgreement.Load)
+	}
+
 	if x.options["in"] == inDrain {
 		w.term(mover)
 	} else {
@@ -229,7 +237,14 @@ func (d *author) drawStumbles() {
 
 	after := time.Duration(d.IntN(pick(d, []int{12_000, 500_000, 3_000_000}))) * time.Microsecond
 	lasts := time.Duration(1000+d.IntN(pick(d, []int{8_000, 20_000, 50_000}))) * time.Millisecond
-	d.say("stumble %s in=%s victim=%s by=%s step=%d after=%v for=%v rolling=%s %s", mover, in, victim,
+
+	// Only a giver has an agreement to lose. This draws nothing, so that all seeds keep their other acts.
+	upset := ""
+	if gives := (in == inDrain) == (victim == mover); gives && (lasts.Milliseconds()%2 == 0) {
+		upset = "upset=agreement"
+	}
+
+	d.say("stumble %s in=%s victim=%s by=%s step=%d after=%v for=%v rolling=%s %s %s", mover, in, victim,
 		pick(d, []string{byFreeze, byFreeze, byUnplug, byUnplug, byOneWay, byKill}), 1+d.IntN(joinSteps), after, lasts,
-		yesNo(in != inJoin && d.chance(30)), pick(d, []string{"", "revoke=lag"}))
+		yesNo(in != inJoin && d.chance(30)), pick(d, []string{"", "revoke=lag"}), upset)
 }
