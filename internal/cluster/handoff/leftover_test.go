@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // fullSlots is an engine in which new entries displace others.
@@ -96,5 +97,27 @@ func TestLeftOverEntriesDoNotPassForCopiesInATakeover(t *testing.T) {
 	n.Adopt(targets([]int{0}, []int{0}))
 	if !n.store.on[0] || n.store.content[0] != 0 || n.copies.CrowdedOut(0) {
 		t.Errorf("served: %v, entries: %d, crowded out: %v", n.store.on[0], n.store.content[0], n.copies.CrowdedOut(0))
+	}
+}
+
+// The taker of a drain has had the copies. If it fails before the next holder has them, only the giver is left.
+func TestFullNodeKeepsAReserveOnlyIfItDrains(t *testing.T) {
+	for state, want := range map[topology.State]bool{topology.Active: false, topology.Draining: true} {
+		view, err := topology.NewView(topology.Params{}, nil, []topology.Member{
+			{ID: nodeID(0), Boot: 1, Host: "a", Port: 7001, Weight: 1, State: state},
+			{ID: nodeID(1), Boot: 1, Host: "b", Port: 7001, Weight: 1, State: topology.Active},
+		}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		b := NewBarrier(Peer{nodeID(0), 1}, fullSlots{newCopySlots(1), true}, 1, time.Now)
+		b.o = RunnerOptions{Steady: func(Peer) bool { return true }, HoldsCopies: func(Peer, uint16) bool { return false }}
+		b.cur = TargetsOf(view)
+		b.parked[0] = parkedSlot{live: true}
+
+		if got := b.reserves(0, new(askOf(5))); got != want {
+			t.Errorf("%v: it keeps a reserve: %v, want %v", state, got, want)
+		}
 	}
 }

@@ -57,7 +57,10 @@ func (b *Barrier) reserves(slot uint16, q *Request) bool {
 		return !b.keeping && !b.wasApart(q.From) && b.o.HoldsCopies(q.From, slot)
 	}
 
-	return (p.live && !b.slots.Full()) || b.o.HoldsCopies(q.From, slot) // the latter may cost a placement
+	// A node that drains has no better use for the room, and its taker is the very node that had the copies.
+	hasRoom := !b.slots.Full() || b.cur.leaves(b.self.ID)
+
+	return (p.live && hasRoom) || b.o.HoldsCopies(q.From, slot) // the latter may cost a placement
 }
 
 // awaitsClaim tells whether a slot has a reserve that p has yet to claim or disclaim. Until then, what its

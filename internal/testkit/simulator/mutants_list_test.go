@@ -355,7 +355,7 @@ var mutants = []mutant{
 	{
 		name:    "only the owner's own merge knows what its copies have missed",
 		file:    "handoff/release.go",
-		right:   "b.attachLags(&given)",
+		right:   "b.attachLags(q.Ranges)",
 		wrong:   "",
 		script:  "away-without-weight",
 		finding: "lost",
@@ -463,6 +463,14 @@ var mutants = []mutant{
 		wrong:   "ok && !c.hasOwnLags && b.now().Equal(c.since)",
 		script:  "giver-freezes-as-it-agrees",
 		finding: "lost",
+	},
+	{
+		name:  "a full node that drains keeps no reserve",
+		file:  "handoff/reserve.go",
+		right: " || b.cur.leaves(b.self.ID)",
+		wrong: "",
+		pkg:   "handoff",
+		test:  "TestFullNodeKeepsAReserveOnlyIfItDrains",
 	},
 	{
 		name:  "a first TTL makes a new value count as a modification of the old one",

@@ -134,12 +134,17 @@ func (x *stumbling) takeAway(how string) {
 func (x *stumbling) beginMove() {
 	w := x.w
 	mover := Act{Words: []string{x.mover.name}, Options: map[string]string{"together": "yes"}}
-	victims := w.responsive([]string{x.victim.name})
-	if (x.options["upset"] == "agreement") && (len(victims) > 0) { // the moment is that of its first agreement
-		victims[0].lostAgreement.Store(false)
-		victims[0].losesAgreement.Store(true)
-		defer victims[0].losesAgreement.Store(false)
-		defer w.await(time.Minute, victims[0].lostAgreement.Load)
+
+	giver := x.victim
+	if x.options["in"] == inDrain {
+		giver = x.mover
+	}
+	if running := w.responsive([]string{giver.name}); (x.options["upset"] == "agreement") && (len(running) > 0) {
+		p := running[0]
+		p.lostAgreement.Store(false)
+		p.losesAgreement.Store(true)
+		defer p.losesAgreement.Store(false)
+		defer w.await(time.Minute, p.lostAgreement.Load) // the fault waits for that
 	}
 
 	if x.options["in"] == inDrain {
@@ -240,7 +245,7 @@ func (d *author) drawStumbles() {
 
 	// Only a giver has an agreement to lose. This draws nothing, so that all seeds keep their other acts.
 	upset := ""
-	if gives := (in == inDrain) == (victim == mover); gives && (lasts.Milliseconds()%2 == 0) {
+	if gives := (in == inDrain) || (victim != mover); gives && (lasts.Milliseconds()%2 == 0) {
 		upset = "upset=agreement"
 	}
 
