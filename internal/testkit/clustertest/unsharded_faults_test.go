@@ -85,3 +85,29 @@ func textsOf(v resp.Value) string {
 
 	return text
 }
+
+func TestFileOfAFormerPrimaryIsNotMergedIntoTheNextOne(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		withPlacement(s, dir, ring.NameUnsharded)
+		s.Add("a")
+		s.Add("b", "a")
+		s.Settled()
+		storeOfAllKinds(t, s, "a")
+		time.Sleep(time.Minute)
+
+		s.Stop("a")
+		s.Settled()
+		wantText(t, s.Do("b", "SET", "k0", "0"), "OK")
+		before := s.Get("b").Node.Transfer().Figures().Moved
+
+		s.Add("a", "b")
+		s.Settled()
+		time.Sleep(time.Minute)
+
+		if moved := s.Get("b").Node.Transfer().Figures().Moved - before; moved != 0 {
+			t.Errorf("the primary has fetched %d keys from the file, want none", moved)
+		}
+		wantAllKinds(t, s, "b", "after the return")
+	})
+}
