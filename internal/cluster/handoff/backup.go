@@ -51,7 +51,7 @@ func backupExport(other, giver Peer) Export { return Export{other, giver.Process
 func (b *Barrier) mayBackUp(slot uint16, giver Peer) bool {
 	_, exported := b.exported[slot]
 
-	return !exported && !b.copies.Reserve(slot) && !b.copies.second(slot) && b.alive(giver) && b.isSteady(giver)
+	return !exported && !b.copies.Reserve(slot) && !b.copies.Second(slot) && b.alive(giver) && b.isSteady(giver)
 }
 
 // setBackup notes the state of a backup, and lets its taker fetch from it if that is safe.

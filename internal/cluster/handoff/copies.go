@@ -75,8 +75,8 @@ func (c *Copies) CrowdedOut(slot uint16) bool { return c.State(slot) == CrowdedO
 // Lagging tells whether a slot is in that state.
 func (c *Copies) Lagging(slot uint16) bool { return c.State(slot) == Lagging }
 
-// second tells whether copies are those of the second successor.
-func (c *Copies) second(slot uint16) bool { return c.holding(slot).second }
+// Second tells whether copies are those of the second successor.
+func (c *Copies) Second(slot uint16) bool { return c.holding(slot).second }
 
 // Writing is the right to change the copies of one process. Until Unlock, no slot is taken from it.
 type Writing struct {
@@ -316,7 +316,7 @@ func (b *Barrier) parkCopies(slot uint16, of Peer) {
 	if b.copies.Reserve(slot) {
 		h = b.promoteReserve(slot, h)
 	}
-	b.parked[slot] = parkedSlot{copies: true, second: b.copies.second(slot), since: b.now()}
+	b.parked[slot] = parkedSlot{copies: true, second: b.copies.Second(slot), since: b.now()}
 
 	b.dropExported(slot) // that process has served the slot since
 	b.keepCopies(slot)
@@ -371,7 +371,7 @@ func (b *Barrier) pullable(asked *Set) []Range {
 	}
 	pull := *asked
 	b.gained.Each(func(slot uint16) {
-		if of, ok := b.copies.Of(slot); ok && !b.alive(of) && !b.copies.second(slot) {
+		if of, ok := b.copies.Of(slot); ok && !b.alive(of) && !b.copies.Second(slot) {
 			pull.Remove(slot)
 		}
 	})

@@ -66,7 +66,7 @@ func (b *Barrier) reserves(slot uint16, q *Request) bool {
 // awaitsClaim tells whether a slot has a reserve that p has yet to claim or disclaim. Until then, what its
 // stream says of the slot may be from before the handover.
 func (b *Barrier) awaitsClaim(p Peer, slot uint16) bool {
-	return b.copies.areOf(slot, p) && b.copies.Unclaimed(slot) && !b.copies.second(slot) && b.isSteady(p)
+	return b.copies.areOf(slot, p) && b.copies.Unclaimed(slot) && !b.copies.Second(slot) && b.isSteady(p)
 }
 
 // DisclaimReserve drops whatever copies of p a slot has.
@@ -121,7 +121,7 @@ func (b *Barrier) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
 	b.forgetBackup(slot)
 	delete(b.reserved, slot)
 
-	settled := holding{state: Replica, second: b.copies.second(slot), sender: b.copies.find(p)}
+	settled := holding{state: Replica, second: b.copies.Second(slot), sender: b.copies.find(p)}
 	b.transition(slot, settled, func() { b.slots.Remove(slot, foreign, Redundant) })
 }
 

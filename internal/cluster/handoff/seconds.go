@@ -17,7 +17,7 @@ func (b *Barrier) chooseCopies(slot uint16, parts []reported) []reported {
 	of, here := b.copies.Of(slot)
 	here = here && !b.alive(of)
 	first := slices.ContainsFunc(parts, isFirst)
-	if here && first && b.copies.second(slot) {
+	if here && first && b.copies.Second(slot) {
 		b.dropCopies(slot)
 	}
 

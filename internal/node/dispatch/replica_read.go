@@ -86,7 +86,8 @@ func (d *Dispatcher) bridgesRestart(of handoff.Peer, slot uint16, age int64) boo
 // isLatest tells whether a copy of a process is of what was served last: the process is
 // the owner of the slot, or it is gone and this node is to take over. As long as the copy
 // is here, nobody whom this node knows has opened the slot (replica/DESIGN.md). In the second case it
-// is all that is left: what it lacks is absent, now and when the slot is opened.
+// is all that is left: what it lacks is absent, now and when the slot is opened. That is untrue of second copies,
+// which may have only just begun: the first ones will be fetched from their holder.
 func (d *Dispatcher) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 	p := d.cluster.Routes()
 	owner := p.View.OwnerMember(slot)
@@ -95,8 +96,8 @@ func (d *Dispatcher) isLatest(of handoff.Peer, slot uint16) (latest, last bool) 
 		return false, false
 	case owner.ID == p.Self.ID:
 		i, in := p.View.Index(of.ID)
-		last = (!in || p.View.Member(i).Boot != of.Boot) && !d.cluster.Barrier.Copies().Lagging(slot)
-		return last, last
+		latest = (!in || p.View.Member(i).Boot != of.Boot) && !d.cluster.Barrier.Copies().Lagging(slot)
+		return latest, latest && !d.cluster.Barrier.Copies().Second(slot)
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false
 }

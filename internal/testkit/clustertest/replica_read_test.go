@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -81,6 +82,7 @@ func TestTakeoverMeanwhile(t *testing.T) {
 		key := keyOf(slot)
 		wantText(t, s.Do("b", "SET", key, "v"), "OK")
 		copied(t, s, 1, "b")
+		pass(2 * time.Second) // after the joins, until c's copies are the first ones
 		s.Net.Cut("c", "a") // a refuses in silence
 		s.Kill("b")
 		s.Rumours.Bury(s.ID("c"), s.ID("b"))
@@ -100,6 +102,33 @@ func TestTakeoverMeanwhile(t *testing.T) {
 		start = time.Now()
 		if v := s.Do("c", "GET", "{"+key+"}absent"); v.Kind != resp.Null || time.Since(start) > 20*time.Millisecond {
 			t.Errorf("a read of what the copy lacks answers %q after %v", v.Text(), time.Since(start))
+		}
+	})
+}
+
+func TestSecondCopiesReportNoKeyAsAbsentInATakeover(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		replicaCluster(t, s, 1, "a", "b", "c")
+		b := s.Get("b")
+		v := b.Node.View()
+		slot := ownedBy(t, b, "b", func(slot uint16) bool { return v.Member(v.Successor(slot)).Host == "c" })
+		wantText(t, s.Do("b", "SET", keyOf(slot), "v"), "OK")
+		copied(t, s, 1, "b")
+
+		// So it is at a new holder, while the one before it still has the first copies.
+		s.Kill("b")
+		owner, _ := s.Get("c").Node.Barrier().Copies().Of(slot)
+		s.Get("c").Node.Barrier().With(func(barrier *handoff.Barrier) {
+			if why := barrier.AcceptCopies(owner, slot, true); why != "" {
+				t.Error(why)
+			}
+		})
+
+		s.Rumours.Bury(s.ID("c"), s.ID("b")) // a has not heard of it, so the slot stays closed
+		pass(100 * time.Millisecond)
+
+		if reply := s.Do("c", "GET", keyOf(slot)); !strings.HasPrefix(reply.Text(), "TRYAGAIN") {
+			t.Errorf("the answer is %q, want TRYAGAIN: the key may be with the first copies", reply.Text())
 		}
 	})
 }

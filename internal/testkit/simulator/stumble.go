@@ -143,8 +143,7 @@ func (x *stumbling) beginMove() {
 		p := running[0]
 		p.lostAgreement.Store(false)
 		p.losesAgreement.Store(true)
-		defer p.losesAgreement.Store(false)
-		defer w.await(time.Minute, p.lostAgreement.Load) // the fault waits for that
+		defer w.awaitLostAgreement(p)
 	}
 
 	if x.options["in"] == inDrain {
@@ -155,6 +154,15 @@ func (x *stumbling) beginMove() {
 	}
 
 	pass(w.duration(x.options["after"], 0))
+}
+
+// awaitLostAgreement lets the later agreements of a process arrive.
+func (w *world) awaitLostAgreement(p *process) {
+	if w.await(time.Minute, p.lostAgreement.Load) {
+		w.count(upsetReturns)
+	}
+
+	p.losesAgreement.Store(false)
 }
 
 // fall plays the fault, until all machines are back and the site has settled.
