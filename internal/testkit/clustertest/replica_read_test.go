@@ -83,7 +83,7 @@ func TestTakeoverMeanwhile(t *testing.T) {
 		wantText(t, s.Do("b", "SET", key, "v"), "OK")
 		copied(t, s, 1, "b")
 		pass(2 * time.Second) // after the joins, until c's copies are the first ones
-		s.Net.Cut("c", "a") // a refuses in silence
+		s.Net.Cut("c", "a")   // a refuses in silence
 		s.Kill("b")
 		s.Rumours.Bury(s.ID("c"), s.ID("b"))
 		pass(100 * time.Millisecond)
