@@ -37,6 +37,7 @@ func (n *Node) openWatch() {
 		Conn:         respclient.Options{Dialer: n.o.Dialer, Peer: n.auth, Proto: 2},
 		AwaitScripts: n.eng.AwaitHolds,
 		OnAbsence:    n.doubtSessions,
+		Discovers:    n.o.Discovers,
 	})
 }
 

@@ -32,7 +32,7 @@ func (n *Node) askSeeds(ctx context.Context) (int, error) {
 	defer n.secrets.Decided()
 
 	reached, err := n.membership().Join(ctx)
-	n.watch.Stranded.NoteAttempt(n.o.Discovers && (err != nil) && (n.View().Len() == 1), time.Now())
+	n.watch.Stranded.NoteAttempt((err != nil) && (n.View().Len() == 1), time.Now())
 	if n.o.SeedWatch != nil && err != nil {
 		n.o.SeedWatch(err, membership.Rejected(err))
 	}

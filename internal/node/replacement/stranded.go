@@ -1,7 +1,6 @@
 package replacement
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -11,16 +10,21 @@ import (
 // strandedFor is as long as /readyz?refilled keeps clients away from such a node.
 const strandedFor = time.Minute
 
-// Stranded says whether a node has just started, and has reached none of the others that its discovery lists. That is
-// a new pod which its peers' network policy does not admit yet. It soon serves all slots by itself, without their keys.
+// Stranded says whether a node has started without reaching any of its seeds. That is a new pod which its peers'
+// network policy does not admit yet, or a node that restarts while it is cut off. It soon serves all slots by itself,
+// without their keys or with old ones.
 //
-// Two things keep the cluster's clients from reading misses there. The members, which may well reach it, leave it alone
-// until it reaches them. And when it does, it stops serving until they have agreed, as a node that joins would.
+// Two things keep the cluster's clients from reading those. When the node finds the members, it stops serving until they
+// have agreed, as a node that joins would. And the members, which may well reach it first, leave it alone for a while.
 //
-// The zero value is a node that is not stranded. Any goroutine may use it.
+// Any goroutine may use it. A node is not stranded before NoteAttempt says so.
 type Stranded struct {
+	// Discovered says that the seeds come from a discovery, which lists the same nodes for all. Only then may the members
+	// wait for this node to call: its own list may lack them.
+	Discovered bool
+
 	mu    sync.Mutex
-	until time.Time
+	until time.Time // zero once the node has had company
 }
 
 // NoteAttempt takes the result of a starting node's round over its seeds.
@@ -34,12 +38,12 @@ func (s *Stranded) NoteAttempt(failed bool, now time.Time) {
 	}
 }
 
-// Lasts tells whether the node is stranded.
+// Lasts tells whether the members should leave the node alone.
 func (s *Stranded) Lasts(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	return now.Before(s.until)
+	return s.Discovered && now.Before(s.until)
 }
 
 // Meets takes the node's next View, and reports whether the node has found a cluster with it, and must stop serving.
@@ -50,9 +54,21 @@ func (s *Stranded) Meets(next *topology.View, self topology.NodeID, now time.Tim
 	}
 
 	s.mu.Lock()
-	was := now.Before(s.until)
+	until := s.until
 	s.until = time.Time{}
 	s.mu.Unlock()
 
-	return was && slices.ContainsFunc(next.Members(), func(m topology.Member) bool { return (m.ID != self) && (m.State != topology.Joining) })
+	running := 0
+	for _, m := range next.Members() {
+		if (m.ID != self) && (m.State != topology.Joining) {
+			running++
+		}
+	}
+
+	// A node that has long been alone may be the one with the clients, so it does not yield to a single other.
+	if now.Before(until) {
+		return running > 0
+	}
+
+	return !until.IsZero() && (running > 1)
 }

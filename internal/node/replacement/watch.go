@@ -45,6 +45,8 @@ type Parts struct {
 	Gate   *Gate
 	Logger *slog.Logger
 
+	Discovers bool // see Stranded.Discovered
+
 	// Published returns the View, and the members of the snapshot from which it was made.
 	Published  func() (*topology.View, []membership.Peer)
 	Membership func() Membership // called only once there have been other members
@@ -71,7 +73,9 @@ type Watch struct {
 }
 
 // NewWatch makes a Watch. Its gate closes unless Run is called.
-func NewWatch(p Parts) *Watch { return &Watch{p: p, gate: p.Gate} }
+func NewWatch(p Parts) *Watch {
+	return &Watch{Stranded: Stranded{Discovered: p.Discovers}, p: p, gate: p.Gate}
+}
 
 // Run keeps the gate open until ctx ends.
 func (w *Watch) Run(ctx context.Context) {

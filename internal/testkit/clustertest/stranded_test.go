@@ -56,23 +56,29 @@ func TestNodeThatReachesItsPeersLateCausesNoMiss(t *testing.T) {
 			t.Fatalf("the cluster has %d members, want it to leave alone a node that cannot call it", members)
 		}
 
-		s.Net.Latency(time.Millisecond)
 		admitted.Store(true)
-		for began := time.Now(); late.Node.View().Len() == 1; pass(100 * time.Microsecond) {
-			if time.Since(began) > 10*time.Second {
-				t.Fatal("want the node to find the cluster within seconds")
-			}
-		}
-
-		// A proxy that reloads its table now sends a third of the reads to the new node.
-		for i := range keys {
-			key := fmt.Sprint("session:", i)
-			if reply := s.Do("late", "GET", key); (reply.Text() != "v") && !((reply.Kind == resp.Error) && strings.HasPrefix(reply.Text(), "MOVED")) {
-				t.Errorf("the new node answers %q for %s, want the value or a redirect", reply.Text(), key)
-			}
-		}
-		s.Settled(watched()...)
+		wantNoMissOnceItMeets(t, s, late, keys)
 	})
+}
+
+func wantNoMissOnceItMeets(t *testing.T, s *Sim, late *SimNode, keys int) {
+	t.Helper()
+
+	s.Net.Latency(time.Millisecond)
+	for began := time.Now(); late.Node.View().Len() == 1; pass(100 * time.Microsecond) {
+		if time.Since(began) > 10*time.Second {
+			t.Fatal("want the node to find the cluster within seconds")
+		}
+	}
+
+	// A proxy that reloads its table now sends a third of the reads to the new node.
+	for i := range keys {
+		key := fmt.Sprint("session:", i)
+		if reply := s.Do("late", "GET", key); (reply.Text() != "v") && !((reply.Kind == resp.Error) && strings.HasPrefix(reply.Text(), "MOVED")) {
+			t.Errorf("the new node answers %q for %s, want the value or a redirect", reply.Text(), key)
+		}
+	}
+	s.Settled(watched()...)
 }
 
 func TestFirstNodeThatStartedAloneIsJoinedAtOnce(t *testing.T) {
@@ -87,4 +93,44 @@ func TestFirstNodeThatStartedAloneIsJoinedAtOnce(t *testing.T) {
 			t.Errorf("after %v the first node has %d members, want all three without a wait", took, a.Node.View().Len())
 		}
 	})
+}
+
+// The members of a cluster with fixed seeds do not look for a node that has left, so it is the one that finds them.
+func TestNodeThatStartsDuringACutCausesNoMiss(t *testing.T) {
+	const keys = 50
+
+	for name, start := range map[string]struct {
+		inherited *node.Inherited
+		cut       time.Duration
+	}{
+		"briefly":          {cut: 20 * time.Second},
+		"for minutes":      {cut: 3 * time.Minute},
+		"restart in place": {cut: 20 * time.Second, inherited: new(node.Inherited)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				admitted := pods(s, &listing{names: "a b"})
+				s.Add("a")
+				s.Add("b")
+				s.Settled(watched()...)
+				for i := range keys {
+					s.Follow(3, "a", "SET", fmt.Sprint("session:", i), "v")
+				}
+
+				late := s.Open("late", func(o *node.Options) {
+					o.Discovery = fixed{"a:7001", "b:7001", "late:7001"}
+					o.Discovers = false
+					o.Seeded = true
+					o.Inherited = start.inherited
+				})
+				if err := late.Node.Start(t.Context()); err != nil {
+					t.Fatalf("want the node to start alone: %v", err)
+				}
+				pass(start.cut)
+
+				admitted.Store(true)
+				wantNoMissOnceItMeets(t, s, late, keys)
+			})
+		})
+	}
 }

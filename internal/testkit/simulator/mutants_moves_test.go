@@ -98,4 +98,20 @@ var moveMutants = []mutant{
 		pkg:   "reconcile",
 		test:  "TestReserveOfAProcessThatNeverServedDoesNotGiveWayToItself",
 	},
+	{
+		name:  "a node that has started during a cut serves on when it meets its cluster",
+		file:  "../node/replacement/stranded.go",
+		right: "running++",
+		wrong: "",
+		pkg:   "../testkit/clustertest",
+		test:  "TestNodeThatStartsDuringACutCausesNoMiss",
+	},
+	{
+		name:  "a start takes slots although a drain has begun",
+		file:  "../node/join.go",
+		right: "if !n.draining.Load() {",
+		wrong: "if true {",
+		pkg:   "../testkit/clustertest",
+		test:  "TestNodeThatIsDrainedDuringItsStartTakesNoSlots",
+	},
 }
