@@ -1,6 +1,7 @@
 package handoff
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -79,6 +80,22 @@ func (b *Barrier) saveLags(r *reconcile.Inventory) {
 			p.Lags[i].Whole = false // a file gives way to an overflow anyway, and so needs no later format
 		}
 	}
+}
+
+// carryLags follows the merge of a slot, after which the lags of an earlier process have usually done their work. But
+// a node that opens its file alone may be cut off, and meet those copies later. They also lack what it changes from now on.
+func carryLags(b *Barrier, slot uint16, onlyOwn bool) {
+	lags := slices.Clone(b.lags[slot])
+	if !onlyOwn || (len(b.cur.Members) > 1) || (len(lags) == 0) {
+		delete(b.lags, slot)
+		return
+	}
+
+	now := b.millis()
+	for i := range lags {
+		lags[i].Since = min(cmp.Or(lags[i].Since, now), now)
+	}
+	b.lags[slot] = lags
 }
 
 // withoutKeys returns lags that take no room: any key may have been missed.

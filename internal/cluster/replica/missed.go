@@ -372,20 +372,23 @@ func (s *Streams) Lags(slots *handoff.Set) map[uint16][]reconcile.Lag {
 	defer s.mu.Unlock()
 	s.drainAll()
 
+	// Unless a flush came first, only the change log has heard of what followed the end of the feeds.
+	var unqueued int64
+	if s.closed && !s.final.Load() {
+		unqueued = s.closedAt - feedLag
+	}
+
 	lags := map[uint16][]reconcile.Lag{}
-	unheard := s.closed && !s.final.Load() // of changes since the feeds have ended
 	for _, t := range s.targets {
-		if !unheard {
-			t.addLags(lags, slots)
-		}
+		t.addLags(lags, slots, unqueued)
 	}
 	s.missed.addLags(lags, slots)
 
 	return lags
 }
 
-// addLags is for the copies that are still being fed.
-func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
+// addLags is for the copies that have not ended. unqueued is their usual reconcile.Missed.Since.
+func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set, unqueued int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.noteMissed()
@@ -393,7 +396,7 @@ func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
 	var fed missedChanges
 	now := t.s.eng.Now()
 	for slot := range t.slots[copyFills].And(*slots).All() {
-		fed.end(t, slot, t.slots.of(slot), t.unqueuedSince(slot, t.slots.of(slot), 0), now)
+		fed.end(t, slot, t.slots.of(slot), t.unqueuedSince(slot, t.slots.of(slot), unqueued), now)
 		fed.addOverflow(t, slot)
 	}
 

@@ -92,12 +92,13 @@ type Streams struct {
 	// listed has the values of targets, for those who must not wait for mu: a Plan may be waiting for their shard.
 	listed atomic.Pointer[[]*target]
 
-	mu      sync.Mutex
-	targets map[handoff.Peer]*target
-	draft   *plan           // room for the next one
-	last    uint64          // stream number
-	moved   await.Broadcast // notified at each acknowledgement
-	closed  bool
+	mu       sync.Mutex
+	targets  map[handoff.Peer]*target
+	draft    *plan           // room for the next one
+	last     uint64          // stream number
+	moved    await.Broadcast // notified at each acknowledgement
+	closed   bool
+	closedAt int64 // ms
 
 	filling atomic.Int32 // see shareOf
 	dealing sync.Mutex   // guards dealt: uses.go
@@ -129,6 +130,7 @@ func NewStreams(o StreamOptions) *Streams {
 func (s *Streams) Close() {
 	s.mu.Lock()
 	s.closed = true
+	s.closedAt = cmp.Or(s.closedAt, s.eng.Now())
 	s.mu.Unlock()
 	s.cancel()
 	s.wg.Wait()

@@ -114,4 +114,12 @@ var moveMutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestNodeThatIsDrainedDuringItsStartTakesNoSlots",
 	},
+	{
+		name:    "a node that opens its file alone forgets what its replicas had missed",
+		file:    "handoff/lags.go",
+		right:   "b.lags[slot] = lags",
+		wrong:   "delete(b.lags, slot)",
+		script:  "start-during-a-cut",
+		finding: "lost",
+	},
 }

@@ -202,6 +202,12 @@ func (x *stumbling) fall() {
 
 	x.changes.Store(true)
 	pass(lasts + time.Millisecond)
+	if alone := w.duration(x.options["alone"], 0); alone > 0 {
+		w.awaitStops()
+		w.start(Act{Words: []string{name}, Options: map[string]string{"together": "yes"}})
+		pass(alone)
+	}
+
 	w.heal()
 	w.awaitStops()
 	w.start(Act{Words: []string{name, x.mover.name}, Options: map[string]string{"together": "yes"}})
@@ -257,7 +263,13 @@ func (d *author) drawStumbles() {
 		upset = "upset=agreement"
 	}
 
-	d.say("stumble %s in=%s victim=%s by=%s step=%d after=%v for=%v rolling=%s %s %s", mover, in, victim,
+	// Likewise. A node that is cut off in its drain ends by itself after half a minute, and its supervisor starts it again.
+	alone := ""
+	if (in == inDrain) && (victim == mover) && (lasts > 10*time.Second) {
+		alone = "alone=15s"
+	}
+
+	d.say("stumble %s in=%s victim=%s by=%s step=%d after=%v for=%v rolling=%s %s %s %s", mover, in, victim,
 		pick(d, []string{byFreeze, byFreeze, byUnplug, byUnplug, byOneWay, byKill}), 1+d.IntN(joinSteps), after, lasts,
-		yesNo(in != inJoin && d.chance(30)), pick(d, []string{"", "revoke=lag"}), upset)
+		yesNo(in != inJoin && d.chance(30)), pick(d, []string{"", "revoke=lag"}), upset, alone)
 }
