@@ -58,7 +58,7 @@ func (b *Barrier) attachLags(asked []Range) {
 
 	for slot, lags := range b.lagsOf(&lacking) {
 		c := b.exported[slot]
-		c.Branch = c.WithLags(append(slices.Clip(c.Lags), lags...))
+		c.Branch = c.WithLags(slices.Concat(lags, c.Lags))
 		c.hasOwnLags = true
 		b.exported[slot] = c
 	}
@@ -75,7 +75,7 @@ func (b *Barrier) saveLags(r *reconcile.Inventory) {
 
 	lags := b.lagsOf(&own)
 	for _, p := range r.Edit() {
-		p.Branch = p.WithLags(append(slices.Clone(p.Lags), lags[p.Slot]...))
+		p.Branch = p.WithLags(slices.Concat(lags[p.Slot], p.Lags)) // the oldest are the first to go
 		for i := range p.Lags {
 			p.Lags[i].Whole = false // a file gives way to an overflow anyway, and so needs no later format
 		}

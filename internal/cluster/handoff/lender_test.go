@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 func FuzzParseNews(f *testing.F) {
@@ -62,6 +63,28 @@ func TestWarmFileWasDroppedForALoanThatWasNotStranded(t *testing.T) {
 		new(Barrier).dropStrandedLoan(0, parts, -1)
 		if dropped := parts[0].Entries == 0; dropped != (name == "stranded") {
 			t.Errorf("%s: dropped is %v", name, dropped)
+		}
+	}
+}
+
+// Withholding hides every entry that may be older than the gap, and a slow answer blurs both times by its round trip.
+func TestStrandedLoanHidesNoWriteThatFollowedTheTakeover(t *testing.T) {
+	const takeover = 5000
+	lender := reconcile.Term{Process: 1, Ask: 1}
+
+	for written, want := range map[int64]int64{takeover - 200: 0, takeover + 200: 9} {
+		file := reconcile.Branch{Entries: 9, Stored: true}
+		file.Terms = []reconcile.Term{lender}
+		file.Given = []reconcile.Given{{Term: lender}}
+
+		successor := reconcile.Branch{Entries: 1, Live: true}
+		successor.Gaps = []reconcile.Gap{{Holder: reconcile.Term{Process: 2}, At: takeover}}
+		successor.Changes.Keys = []engine.Change{{Fingerprint: 7, At: written + 400, Written: written, Blind: true}}
+
+		parts := []reported{{Part: reconcile.Part{Branch: file}}, {Part: reconcile.Part{Branch: successor}}}
+		new(Barrier).dropStrandedLoan(0, parts, -1)
+		if got := parts[0].Entries; got != want {
+			t.Errorf("beside a write at %d, the file keeps %d entries, want %d", written, got, want)
 		}
 	}
 }

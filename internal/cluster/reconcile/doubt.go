@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // Entries that may be out of date are in doubt, and go unless the doubt is cleared in time.
@@ -83,6 +85,18 @@ func (h *History) Withheld(now int64) (before int64) {
 		}
 	}
 	return before
+}
+
+// WroteAroundGap tells whether b has a write that is not known to be later than the end of a vanished holder.
+func (b *Branch) WroteAroundGap() bool {
+	var latest int64
+	for _, g := range b.Gaps {
+		if g.Holder.Process != 0 {
+			latest = max(latest, g.At)
+		}
+	}
+
+	return slices.ContainsFunc(b.Changes.Keys, func(c engine.Change) bool { return (c.Written != 0) && (c.Written < latest) })
 }
 
 // doubtedBefore returns the time before which entries fade or are withheld; 0: none are.

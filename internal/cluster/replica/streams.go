@@ -131,6 +131,7 @@ func (s *Streams) Close() {
 	s.mu.Lock()
 	s.closed = true
 	s.closedAt = cmp.Or(s.closedAt, s.eng.Now())
+	s.drainAll() // so that Lags knows every change up to then
 	s.mu.Unlock()
 	s.cancel()
 	s.wg.Wait()

@@ -122,4 +122,20 @@ var moveMutants = []mutant{
 		script:  "start-during-a-cut",
 		finding: "lost",
 	},
+	{
+		name:  "a stand-in stays under suspicion when the heir of the loan is back",
+		file:  "reconcile/standins.go",
+		right: "b.History = b.Without(suspected)",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack",
+	},
+	{
+		name:  "a stranded loan hides the first writes after a takeover",
+		file:  "handoff/lender.go",
+		right: " || p.WroteAroundGap()",
+		wrong: "",
+		pkg:   "handoff",
+		test:  "TestStrandedLoanHidesNoWriteThatFollowedTheTakeover",
+	},
 }

@@ -1,0 +1,41 @@
+package reconcile
+
+import "testing"
+
+func TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack(t *testing.T) {
+	const (
+		lent  = 10_000
+		alone = 50_000
+		now   = 60_000
+	)
+	loan := Term{Process: 1, Ask: 5}
+	heirs := Term{Process: 2, Ask: 9}
+
+	for name, c := range map[string]struct {
+		terms    []Term
+		live     bool
+		withheld bool
+	}{
+		"the heir":                  {terms: []Term{loan, heirs}, live: true},
+		"an heir that has stopped":  {terms: []Term{loan, heirs}, withheld: true},
+		"a branch of another start": {terms: []Term{heirs}, live: true, withheld: true},
+	} {
+		file := Branch{Entries: 2, Live: true}
+		file.Born = 1000
+		file.Terms = []Term{loan, {Process: 4, Ask: 1}}
+		file.Given = []Given{{Term: loan, At: lent}}
+		file.Gaps = []Gap{{Holder: Final(3), At: alone, Due: alone + FadeFor.Milliseconds(), Withheld: true}}
+
+		other := Branch{Entries: 2, Live: c.live}
+		other.Born = 1000
+		other.Terms = c.terms
+		other.Handovers = []Handover{{Term: loan, At: lent, Kept: true}}
+
+		branches := []Branch{file, other}
+		AcquitStandIns(branches)
+		merged, _ := Merge(now, branches, nil)
+		if got := merged.Withheld(now) != 0; got != c.withheld {
+			t.Errorf("%s: withholding is %v, want %v", name, got, c.withheld)
+		}
+	}
+}
