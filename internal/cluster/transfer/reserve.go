@@ -119,6 +119,25 @@ func (t *Transfer) ForgetOrigin(slot uint16, keeper handoff.Peer) {
 	}
 }
 
+// forgetKeepers takes processes that have left the View out of all origins. One that returns may have served the slot, and
+// exports it anew. A claim for its earlier reserve would then meet the new one, and its settlement remove all that is not fetched yet.
+func (t *Transfer) forgetKeepers(gone func(handoff.Peer) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for slot, o := range t.origins {
+		for _, keeper := range [...]*handoff.Peer{&o.Giver, &o.Backup} {
+			if (*keeper != handoff.Peer{}) && gone(*keeper) {
+				*keeper = handoff.Peer{}
+			}
+		}
+
+		if (o.Giver == handoff.Peer{}) && (o.Backup == handoff.Peer{}) {
+			delete(t.origins, slot)
+		}
+	}
+}
+
 // Importing tells whether entries of a slot have yet to arrive.
 func (t *Transfer) Importing(slot uint16) bool { return t.Window(slot) != nil }
 

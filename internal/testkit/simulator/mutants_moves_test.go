@@ -138,4 +138,12 @@ var moveMutants = []mutant{
 		pkg:   "handoff",
 		test:  "TestStrandedLoanHidesNoWriteThatFollowedTheTakeover",
 	},
+	{
+		name:  "a node that was cut off claims a reserve from before the cut",
+		file:  "transfer/transfer.go",
+		right: "t.forgetKeepers(gone)",
+		wrong: "",
+		pkg:   "transfer",
+		test:  "TestKeeperThatHasLeftTheViewIsNoOrigin",
+	},
 }
