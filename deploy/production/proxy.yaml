@@ -1,7 +1,7 @@
 # A proxy in production, beside an application. Every machine gets this file.
 # RINGCACHE_UPSTREAM_PASSWORD, the password of the nodes, comes from the environment.
 
-# Clients of other machines need another address, and RINGCACHE_PASSWORD.
+# If RINGCACHE_PASSWORD is set, clients must send it. Those of other machines need it, and another address.
 addr: 127.0.0.1:6379
 # Several nodes, so that the proxy can start while one is down.
 upstream: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
