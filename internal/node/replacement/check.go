@@ -32,8 +32,9 @@ type placeCheck struct {
 	*poll
 	w *Watch
 
-	rechecking  bool // the barrier has been told to ask
-	suspensions int  // the barrier's count at the start
+	rechecking  bool      // the barrier has been told to ask
+	askedAt     time.Time // when
+	suspensions int       // the barrier's count before that
 }
 
 // checkPlace is watched.check.
@@ -50,8 +51,10 @@ func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) 
 
 	for ctx.Err() == nil {
 		changed := w.p.Barrier.Changed()
+		c.forgetVoidRecheck()
 		if c.mustAsk() && !c.rechecking && c.knowsAWitness() {
 			c.rechecking = true
+			c.askedAt = w.now()
 			w.beginRecheck(Absence{Isolated: isolated})
 		}
 
@@ -126,6 +129,27 @@ func (c *placeCheck) knowsAWitness() bool {
 	})
 }
 
+// Membership may drop the witnesses for their long silence just as the network returns. The barrier then opens every
+// slot unasked, and what they have answered so far counts for nothing.
+
+// forgetVoidRecheck has the barrier ask again after that.
+func (c *placeCheck) forgetVoidRecheck() {
+	if c.rechecking && c.outdated() && (len(c.steadyWitnesses()) == 0) {
+		c.rechecking = false
+		c.suspensions = c.w.p.Barrier.Counts().Suspensions
+	}
+}
+
+// steadyWitnesses returns those that have answered, and have been in the View ever since the barrier was told to ask.
+func (c *placeCheck) steadyWitnesses() []topology.NodeID {
+	v := c.w.view()
+
+	return slices.DeleteFunc(c.reached(), func(id topology.NodeID) bool {
+		i, member := v.Index(id)
+		return !member || !c.w.hasKept(*v.Member(i), c.askedAt.Add(time.Millisecond))
+	})
+}
+
 // caughtUp tells whether the serving bits alone keep commands from old entries. Either the barrier has cleared them all,
 // or every member has agreed to this node's slots and taken those that the node had served in its absence.
 func (c *placeCheck) caughtUp() bool {
@@ -136,7 +160,11 @@ func (c *placeCheck) caughtUp() bool {
 		return false
 	}
 
+	// The counts come first: they wait for a View that is being adopted.
 	counts := c.w.p.Barrier.Counts()
+	if c.rechecking && c.outdated() && !slices.ContainsFunc(c.steadyWitnesses(), c.w.seesAlive) {
+		return false
+	}
 
 	return counts.Suspensions > c.suspensions || (!counts.Unconfirmed && (!c.outdated() || counts.Lost == 0))
 }

@@ -146,4 +146,12 @@ var moveMutants = []mutant{
 		pkg:   "transfer",
 		test:  "TestKeeperThatHasLeftTheViewIsNoOrigin",
 	},
+	{
+		name:  "a check ends although its witnesses are being dropped",
+		file:  "../node/replacement/check.go",
+		right: "!slices.ContainsFunc(c.steadyWitnesses(), c.w.seesAlive)",
+		wrong: "false",
+		pkg:   "../node/replacement",
+		test:  "TestCheckOutlastsWitnessesThatAreDroppedAsTheNetworkReturns",
+	},
 }
