@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"context"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
 const (
@@ -16,6 +19,9 @@ const (
 	// multiplied by the number of largeSlots in the largest one, up to mostLaggingFactor.
 	largeSlot         = 4 * maxLaggingKeys
 	mostLaggingFactor = 128
+
+	// laggingWait bounds how long an agreement waits for its lagging keys. Nobody serves its slots meanwhile.
+	laggingWait = 2 * timing.Tick
 )
 
 // FinalSync implements handoff.Syncer: it puts all changes into the queue, of which those that
@@ -55,4 +61,37 @@ func (t *target) finalSync(slots *handoff.Set, factor int) (exact handoff.Set, l
 	}
 	t.setAll(exact, copyInSync)
 	return exact, lagging
+}
+
+// StillLagging lets the lagging keys of a final sync arrive, and returns those that the agreement must name all the same.
+// The taker removes a named key and fetches it later, so a failure of this node in between would lose it altogether. As a
+// rule the wait is one round trip.
+func (s *Streams) StillLagging(p handoff.Peer, lagging []handoff.SlotKey) []handoff.SlotKey {
+	targets := s.all()
+	i := slices.IndexFunc(targets, func(t *target) bool { return t.peer == p })
+	if (len(lagging) == 0) || (i < 0) {
+		return lagging
+	}
+
+	t := targets[i]
+	ctx, cancel := context.WithTimeout(t.ctx, laggingWait)
+	defer cancel()
+
+	goal := t.hurry()
+	if !await.Until(ctx, s.moved.Changed, func() bool { return t.hasAcknowledged(goal) }) {
+		return lagging
+	}
+
+	// A stream that restarts gives its queue up, and with it the slots that are in sync.
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return slices.DeleteFunc(lagging, func(k handoff.SlotKey) bool { return t.slots.of(k.Slot) == copyInSync })
+}
+
+func (t *target) hasAcknowledged(position uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return t.queue.acked >= position
 }

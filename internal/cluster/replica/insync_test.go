@@ -153,3 +153,52 @@ func TestLargeSlotKeepsItsCopiesAlthoughThousandsOfKeysLag(t *testing.T) {
 		}
 	})
 }
+
+func TestAgreementNamesOnlyKeysThatCannotArriveInTime(t *testing.T) {
+	const slot = 5
+	taker := handoff.Peer{ID: nodeID(0), Boot: 1}
+
+	for name, c := range map[string]struct {
+		fault func(m *moveTest)
+		named int
+	}{
+		"a healthy receiver": {fault: func(*moveTest) {}},
+		"a silent one": {named: 2, fault: func(m *moveTest) {
+			m.setFault(func(*Batch) (error, error) { return errors.New("away"), nil })
+		}},
+		"one that has lost the stream": {named: 2, fault: func(m *moveTest) {
+			in := m.receiver.inbound(m.owner, 0)
+			in.mu.Lock()
+			defer in.mu.Unlock()
+			in.number += 5
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newMoveTest(t, 1, StreamOptions{})
+				defer m.close()
+				m.copy()
+				time.Sleep(50 * time.Millisecond)
+				m.write(slot, "deleted", "1")
+				time.Sleep(200 * time.Millisecond)
+
+				// Both changes are still in the engine's feed at the final sync.
+				c.fault(m)
+				m.write(slot, "written", "2")
+				_, _ = m.from.Delete(slot, []byte("deleted"))
+				var slots handoff.Set
+				slots.Add(slot)
+				_, lagging := m.streams.FinalSync(taker, &slots)
+
+				began := time.Now()
+				named := m.streams.StillLagging(taker, lagging)
+				if took := time.Since(began); (len(named) != c.named) || (took > laggingWait) {
+					t.Fatalf("%d keys are named after %v, want %d within %v", len(named), took, c.named, laggingWait)
+				}
+				if c.named == 0 {
+					m.same()
+				}
+			})
+		})
+	}
+}

@@ -15,7 +15,8 @@ const (
 	// copyPassing: the slot has gone to a third member. The changes that are queued already are still sent,
 	// because the copies become that member's backup.
 	copyPassing
-	// copyInSync: the receiver takes the slot over with its copies, so nothing may end them. See FinalSync.
+	// copyInSync: the receiver takes the slot over with its copies, so nothing may end them. Queued changes are
+	// still sent. See FinalSync.
 	copyInSync
 	// copyRefused: it is to have copies, but could not begin them, mostly because the Views differ.
 	copyRefused
@@ -110,5 +111,5 @@ func (t *target) state(slot uint16) slotCopy {
 
 // feeds tells whether the queued changes of a slot are sent. mu is held.
 func (t *target) feeds(slot uint16) bool {
-	return t.slots[copyFills].Has(slot) || t.slots.of(slot) == copyPassing
+	return t.slots[copyFills].Has(slot) || (t.slots[copyPassing].Has(slot) && !t.slots[copyRefused].Has(slot))
 }

@@ -154,4 +154,12 @@ var moveMutants = []mutant{
 		pkg:   "../node/replacement",
 		test:  "TestCheckOutlastsWitnessesThatAreDroppedAsTheNetworkReturns",
 	},
+	{
+		name:  "the last changes before a handover are not sent, and not named either",
+		file:  "replica/state.go",
+		right: "!t.slots[copyRefused].Has(slot))",
+		wrong: "!t.slots[copyInSync].Has(slot))",
+		pkg:   "replica",
+		test:  "TestAgreementNamesOnlyKeysThatCannotArriveInTime",
+	},
 }
