@@ -134,3 +134,15 @@ func TestOldExport(t *testing.T) {
 		t.Fatalf("%+v", c)
 	}
 }
+
+func TestWordOfAnEarlierImportEndsNoLaterExport(t *testing.T) {
+	_, b, _ := giver()
+	request := askOf(5)
+	b.Release(request)
+
+	for ask, want := range map[uint64]int{request.Ask - 1: 0, request.Ask: 1, request.Ask + 1: 1} {
+		if meant := withoutLaterExports(b, Export{request.From, ask}, slot0); len(meant) != want {
+			t.Errorf("a taker that is done with Ask %d ends %d exports to Ask %d, want %d", ask, len(meant), request.Ask, want)
+		}
+	}
+}

@@ -244,11 +244,11 @@ func (r *Runner) Recheck(stood time.Duration) {
 }
 
 // Taken drops what is left of slots that a process need not take any more.
-func (r *Runner) Taken(by Peer, ranges, full []Range) {
+func (r *Runner) Taken(by Export, ranges, full []Range) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	exports := len(r.b.exported)
-	r.b.Taken(by, ranges, full)
+	r.b.Taken(by.Peer, withoutLaterExports(r.b, by, ranges), full)
 	if len(r.b.exported) != exports { // the end of a backup concerns nobody
 		r.changed.Notify()
 	}

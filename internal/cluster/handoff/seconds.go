@@ -34,7 +34,7 @@ func (b *Barrier) chooseCopies(slot uint16, parts []reported) []reported {
 	return slices.DeleteFunc(slices.Clone(parts), func(r reported) bool {
 		spare := r.second && r.from != chosen
 		if spare {
-			b.slots.Decline(slot, r.from)
+			decline(b, slot, r.from)
 		}
 
 		return spare

@@ -51,7 +51,7 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	}
 	s.from, s.to = open(), open()
 	m.transfers = [2]*transfer.Transfer{transfer.New(transfer.Options{Engine: s.to, Boot: 1, Send: m.fetch}),
-		transfer.New(transfer.Options{Engine: s.from, OnImported: func(by handoff.Peer, slots, full []handoff.Range) { m.giver.Taken(by, slots, full) }})}
+		transfer.New(transfer.Options{Engine: s.from, OnImported: func(by handoff.Export, slots, full []handoff.Range) { m.giver.Taken(by, slots, full) }})}
 	m.transfers[0].SetPaused(true)
 	m.giver = handoff.NewRunner(handoff.RunnerOptions{Self: s.owner, Log: s.from, Slots: m.transfers[1], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		return s.run.Release(requestOf(a, 1)), nil

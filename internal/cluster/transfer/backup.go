@@ -89,6 +89,6 @@ func (t *Transfer) turnToBackup(w *Window, gone func(handoff.Peer) bool) bool {
 // releaseBackup lets the holder know that a window needs it no more. mu is held.
 func (t *Transfer) releaseBackup(w *Window) {
 	if w.Backup != (handoff.Export{}) {
-		t.decline(w.slot, w.Backup.Peer)
+		t.decline(w.slot, handoff.Export{Peer: w.Backup.Peer, Ask: w.BackupAsk})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -29,8 +30,8 @@ import (
 //	    The keys are removed here; the same number gets the same reply again.
 //	RC.HAVE <slot> <boot> <ask> <key> ...    the importer has these keys already
 //	RC.KEYS <slot> <boot> <ask>              the names of the keys that are still to come; with a <position>: pages.go
-//	RC.TAKEN <boot> <ranges> [<ranges>]      the importer is done with these slots; in the
-//	    second ones it had no room for some entries that were lent (lend.go)
+//	RC.TAKEN <boot> <ranges> [<ranges> [<ask>]]   the importer is done with these slots; in the
+//	    second ones it had no room for some entries that were lent (lend.go). Exports to a later Ask are not meant.
 //	RC.HEAT <command> <argument> ...
 //	    one of the commands above, with the engine.Heat of each entry after its TTL. RC.HAVE
 //	    returns the heat of each key. Earlier releases do not know it, and get the bare command.
@@ -160,8 +161,13 @@ func (t *Transfer) serveTaken(by handoff.Peer, args [][]byte, w *resp.Writer) er
 		ranges[i], bad = handoff.ParseRanges(string(text))
 		err = cmp.Or(err, bad)
 	}
+
+	latest := uint64(math.MaxUint64)
+	if len(args) > 4 {
+		err = cmp.Or(err, handoff.ParseNumbers(args[4:], &latest))
+	}
 	if err == nil {
-		t.o.OnImported(by, ranges[0], ranges[1])
+		t.o.OnImported(handoff.Export{Peer: by, Ask: latest}, ranges[0], ranges[1])
 		w.Simple("OK")
 	}
 	return err

@@ -72,7 +72,7 @@ func TestLentEntriesWereSentOnlyToBeRefused(t *testing.T) {
 		within(t, func(t *testing.T, p *pair) {
 			var refused []handoff.Range
 			p.level = c.level
-			p.giver.o.OnImported = func(_ handoff.Peer, _, noRoom []handoff.Range) { refused = noRoom }
+			p.giver.o.OnImported = func(_ handoff.Export, _, noRoom []handoff.Range) { refused = noRoom }
 
 			sent, hot := p.lendHotAndCold(c.own, c.in)
 			if sent != c.sent || hot != lentHot || p.taker.Open() {

@@ -39,7 +39,7 @@ type source struct {
 	windows     map[uint16]*Window
 	queues      [engine.Tiers][]*Window // by Window.tier
 	overlapping []*Window               // they began with entries, and the source was not told of those yet
-	done        handoff.Set             // slots that the source need not keep any more and was not told of
+	done        finishedSlots           // slots that the source need not keep any more and was not told of
 	full        handoff.Set             // those of them of which it should keep what it has lent
 	tries       int                     // to tell it
 	told        time.Time
@@ -97,7 +97,7 @@ func (s *source) add(w *Window) {
 	if w.InSync || (w.Overlaps && !w.shared.Load() && s.knowsOverlaps()) {
 		s.overlapping = append(s.overlapping, w)
 	}
-	s.done.Remove(w.slot)
+	delete(s.done, w.slot)
 	s.full.Remove(w.slot)
 	s.slots++
 	s.wake.Notify()
@@ -114,7 +114,7 @@ func (s *source) remove(w *Window, tell bool) {
 	delete(s.left, w.slot)
 	s.over++
 	if tell {
-		s.done.Add(w.slot)
+		s.done.add(w.slot, w.From.Ask)
 		s.tries = 0
 		if w.full.Load() {
 			s.full.Add(w.slot)
@@ -194,15 +194,15 @@ func (s *source) sleep(d time.Duration) bool {
 
 // next chooses what to do: windows to fetch for, or slots to tell the source of.
 // more is false when there is nothing left for ever.
-func (s *source) next() (work []*Window, done []handoff.Range, more bool) {
+func (s *source) next() (work []*Window, done finishedSlots, more bool) {
 	t := s.t
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	// Finished slots gather, since each word wakes all who watch the barrier.
-	if s.done.Len() > 0 && (!s.hasWork() || time.Since(s.told) >= timing.Tick) {
+	if len(s.done) > 0 && (!s.hasWork() || time.Since(s.told) >= timing.Tick) {
 		s.told = time.Now()
-		done = s.done.Ranges()
-		s.done = handoff.Set{}
+		done = s.done
+		s.done = nil
 		return nil, done, true
 	}
 	if len(s.windows) == 0 {
@@ -230,7 +230,7 @@ func (s *source) next() (work []*Window, done []handoff.Range, more bool) {
 			}
 		}
 	}
-	if len(work) == 0 && s.done.Len() > 0 { // the queued ones were all closed
+	if len(work) == 0 && len(s.done) > 0 { // the queued ones were all closed
 		s.wake.Notify()
 	}
 	return work, nil, true
@@ -337,30 +337,4 @@ func (s *source) have(w *Window) error {
 		pos = next
 	}
 	return nil
-}
-
-// tell lets the source drop slots. It drops them by itself after some minutes.
-func (s *source) tell(done []handoff.Range) {
-	ctx, cancel := context.WithTimeout(s.t.ctx, timing.Answer)
-	defer cancel()
-	ranges := [][]byte{[]byte(handoff.FormatRanges(done))}
-	s.t.mu.Lock()
-	if s.full.Len() > 0 { // only a release that lends knows the argument
-		ranges = append(ranges, []byte(handoff.FormatRanges(s.full.Ranges())))
-	}
-	s.t.mu.Unlock()
-	_, err := s.t.call(ctx, s.peer, "RC.TAKEN", []uint64{s.t.o.Boot}, ranges...)
-	if err == nil || !await.Sleep(s.t.ctx, timing.Beat/2) {
-		return
-	}
-	s.t.mu.Lock()
-	s.tries++
-	if s.tries < tellTries {
-		for slot := range handoff.SlotsOf(done) {
-			if s.windows[slot] == nil {
-				s.done.Add(slot)
-			}
-		}
-	}
-	s.t.mu.Unlock()
 }

@@ -180,7 +180,7 @@ func (p *pair) refuses(c handoff.Export) bool {
 	return strings.HasPrefix(v.Text(), replycode.NotExported)
 }
 
-func (p *pair) imported(_ handoff.Peer, ranges, _ []handoff.Range) {
+func (p *pair) imported(_ handoff.Export, ranges, _ []handoff.Range) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.told = append(p.told, ranges...)

@@ -24,7 +24,7 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 		Flags:      Loading | Stale,
 		Summary:    "Hands what is in slots that were exported to the peer over to it.",
 		Complexity: "O(N log N) where N is the number of keys in the slots"},
-	{ID: RCTaken, Usage: "RC.TAKEN boot:int ranges [full-ranges]", Flags: Loading | Stale,
+	{ID: RCTaken, Usage: "RC.TAKEN boot:int ranges [full-ranges [ask:int]]", Flags: Loading | Stale,
 		Summary:    "Says that exported slots need not be kept for the peer any more.",
 		Complexity: "O(N) where N is what is left in them"},
 	{ID: RCChanged, Usage: "RC.CHANGED slot:int process ask:int fingerprints", Flags: Loading | Stale,

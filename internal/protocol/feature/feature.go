@@ -84,6 +84,8 @@ const (
 	KeySums = FilledSlots
 	// KeyPages adds a position to RC.KEYS.
 	KeyPages = FilledSlots
+	// DatedTaken adds an Ask to RC.TAKEN.
+	DatedTaken = FilledSlots
 
 	// Current is the level of this build.
 	Current = FilledSlots

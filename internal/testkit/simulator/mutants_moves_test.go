@@ -162,4 +162,12 @@ var moveMutants = []mutant{
 		pkg:   "replica",
 		test:  "TestAgreementNamesOnlyKeysThatCannotArriveInTime",
 	},
+	{
+		name:  "the end of an import from before a cut ends the export after it",
+		file:  "handoff/export.go",
+		right: "(c.Ask > done.Ask)",
+		wrong: "false",
+		pkg:   "handoff",
+		test:  "TestWordOfAnEarlierImportEndsNoLaterExport",
+	},
 }
