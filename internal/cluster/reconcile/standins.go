@@ -26,3 +26,20 @@ func AcquitStandIns(branches []Branch) {
 		}
 	}
 }
+
+// DateCopies gives copies the term of their vanished owner, if only another member has known it. Their holder forgets it once
+// it has agreed to a taker. Without a term, any branch that the owner has ever held would pass for their original, and they
+// would give way to a warm file from before its last turn.
+func DateCopies(branches []Branch, lost []Term) {
+	for _, t := range lost {
+		undated := func(g Gap) bool { return g.Copied && (g.Holder == Term{Process: t.Process}) }
+
+		for i := range branches {
+			b := &branches[i]
+			if at := slices.IndexFunc(b.Gaps, undated); (at >= 0) && (t != Final(t.Process)) {
+				b.Gaps = slices.Clone(b.Gaps)
+				b.Gaps[at].Holder = t
+			}
+		}
+	}
+}

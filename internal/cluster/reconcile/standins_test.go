@@ -39,3 +39,21 @@ func TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesGiveWayOnlyToTheLastTurnOfTheirOwner(t *testing.T) {
+	const now = 60_000
+	last := Term{Process: 2, Ask: 180}
+
+	for held, givesWay := range map[uint64]bool{102: false, 181: true} {
+		copies := Branch{History: Copies(Term{Process: last.Process}, now), Entries: 1}
+		other := Branch{Entries: 1}
+		other.Born = 1000
+		other.Terms = []Term{{Process: last.Process, Ask: held}}
+
+		branches := []Branch{copies, other}
+		DateCopies(branches, []Term{last})
+		if _, results := Merge(now, branches, []Term{last}); results[0].Drop != givesWay {
+			t.Errorf("beside a branch that their owner held at Ask %d, the copies go: %v; want %v", held, results[0].Drop, givesWay)
+		}
+	}
+}

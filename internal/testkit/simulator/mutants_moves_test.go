@@ -170,4 +170,12 @@ var moveMutants = []mutant{
 		pkg:   "handoff",
 		test:  "TestWordOfAnEarlierImportEndsNoLaterExport",
 	},
+	{
+		name:  "copies without a term give way to an earlier turn of their owner",
+		file:  "reconcile/standins.go",
+		right: "b.Gaps[at].Holder = t",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestCopiesGiveWayOnlyToTheLastTurnOfTheirOwner",
+	},
 }
