@@ -247,7 +247,8 @@ func TestListsOfAnUnshardedClusterAreWholeWhileItsPrimaryStops(t *testing.T) {
 			c.wantEval(fmt.Sprint(keys), "return redis.call('DBSIZE')", "0")
 
 			seen := map[string]int{}
-			if c.scanFrom("0", 1, seen); len(seen) == 0 {
+			c.scanFrom("0", 1, seen)
+			if len(seen) == 0 {
 				t.Error("the first page of SCAN is empty")
 			}
 
