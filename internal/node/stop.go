@@ -48,8 +48,12 @@ func (n *Node) Drain(ctx context.Context) error {
 	}
 	why, err := n.steps.Drain(ctx)
 	if err == nil {
+		handedAll := n.transfer.Figures().Exported == 0
 		n.copies.awaitSuccessors(ctx, began)
 		n.linger(ctx, began, lends)
+		if handedAll {
+			awaitLateExports(ctx, n, began)
+		}
 	}
 	if !lends {
 		n.reportLoss(ctx, why)
@@ -61,6 +65,19 @@ func (n *Node) Drain(ctx context.Context) error {
 		n.log.Info("left the cluster")
 	}
 	return err
+}
+
+// awaitLateExports is for an owner that fails at the end of this node's drain. Its successor may choose the copies
+// here over its own, and would lose all that it has not fetched.
+func awaitLateExports(ctx context.Context, n *Node, drainBegan time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, drainBegan.Add(n.o.DrainLimit()))
+	defer cancel()
+
+	for (n.transfer.Figures().Exported > 0) && !n.steps.Hurried() {
+		if !await.Sleep(ctx, standingPoll) {
+			return
+		}
+	}
 }
 
 // awaitDropped is membership.Options.AwaitDropped. Gossip cannot tell who has heard, so it would go on for most of a second.

@@ -52,3 +52,43 @@ func TestNodeThatIsDrainedDuringItsStartTakesNoSlots(t *testing.T) {
 		})
 	}
 }
+
+func TestDrainedNodeStaysUntilItsCopiesHaveTakenOver(t *testing.T) {
+	const keys = 200
+
+	for _, drained := range []string{"b", "c"} {
+		t.Run(drained, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				s.Gossip = NewGossipNet(s.Net)
+				withPlacement(s, t.TempDir(), "unsharded")
+				place := s.Change
+				s.Change = func(o *node.Options) {
+					place(o)
+					o.Replicas = 2
+					o.WarmRate = 20
+					o.OnShutdown = func(string) {} // Stop follows
+				}
+
+				for _, name := range []string{"a", "b", "c"} {
+					s.Add(name, "a")
+				}
+				for i := range keys {
+					s.Follow(3, "a", "SET", fmt.Sprint("session:", i), "v")
+				}
+				pass(30 * time.Second)
+
+				s.Kill("a")
+				if reply := s.Do(drained, "RING", "DRAIN", drained+":7001"); reply.Text() != "OK" {
+					t.Fatalf("the order to drain gets %q, want OK", reply.Text())
+				}
+				s.Stop(drained)
+				pass(10 * time.Second)
+
+				survivor := map[string]string{"b": "c", "c": "b"}[drained]
+				if left := s.Do(survivor, "DBSIZE").Int; left != keys {
+					t.Errorf("%d keys are left, want all %d", left, keys)
+				}
+			})
+		})
+	}
+}

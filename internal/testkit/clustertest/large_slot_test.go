@@ -46,7 +46,7 @@ func TestStopHandsALargeSlotToItsReplicaWithoutSendingItAgain(t *testing.T) {
 		// Writes go on until the slot has left, so that thousands are not acknowledged then.
 		written := 0
 		for slot := ring.SlotString(tag); !holder.Serving(slot) && written < keys; pass(time.Millisecond) {
-			for range lagging {
+			for end := written + lagging; (written < end) && owner.Node.Serving(slot); {
 				write(written, "new")
 				written++
 			}

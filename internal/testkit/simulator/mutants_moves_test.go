@@ -178,4 +178,12 @@ var moveMutants = []mutant{
 		pkg:   "reconcile",
 		test:  "TestCopiesGiveWayOnlyToTheLastTurnOfTheirOwner",
 	},
+	{
+		name:  "a drained node leaves while its copies take over",
+		file:  "../node/stop.go",
+		right: "(n.transfer.Figures().Exported > 0) &&",
+		wrong: "false &&",
+		pkg:   "../testkit/clustertest",
+		test:  "TestDrainedNodeStaysUntilItsCopiesHaveTakenOver",
+	},
 }
