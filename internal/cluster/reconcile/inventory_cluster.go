@@ -40,6 +40,17 @@ func (c *coder) format7(r *Inventory) {
 	})
 }
 
+// WithOnlySuccessor restores Gap.Successor in copies that a single process has held. A node that has never served a slot, like
+// a replica of an unsharded cluster, knows no Cluster and so writes no format 7. Its taker would pass for the holder
+// of the copies, and they would be judged by what that node's own ones had missed.
+func (h History) WithOnlySuccessor() History {
+	if (len(h.Terms) != 1) || !h.HasCopies() {
+		return h
+	}
+
+	return h.HeldBy(h.Terms[0])
+}
+
 func (c *coder) cluster(k *Cluster) {
 	number(c, &k.ID)
 	c.bad = c.bad || k.ID == 0

@@ -57,3 +57,19 @@ func TestCopiesGiveWayOnlyToTheLastTurnOfTheirOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesOfANodeThatNeverServedNameItAsTheirHolder(t *testing.T) {
+	holder := Term{Process: 2, Ask: 1}
+	sent := &Inventory{Now: 60_000, Roster: new(Roster)}
+	sent.Add(Part{Branch: Branch{History: Copies(Term{Process: 1, Ask: 3}, 60_000).HeldBy(holder), Entries: 1}})
+
+	got, err := Decode(sent.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	taken := got.Parts[0].WithOnlySuccessor().HeldBy(Term{Process: 3, Ask: 5})
+	if successor := taken.Gaps[0].Successor; successor != holder.Process {
+		t.Errorf("the copies were first held by process %d, want %d", successor, holder.Process)
+	}
+}

@@ -186,4 +186,12 @@ var moveMutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestDrainedNodeStaysUntilItsCopiesHaveTakenOver",
 	},
+	{
+		name:  "the taker of a replica's copies passes for their holder",
+		file:  "reconcile/inventory_cluster.go",
+		right: "return h.HeldBy(h.Terms[0])",
+		wrong: "return h",
+		pkg:   "reconcile",
+		test:  "TestCopiesOfANodeThatNeverServedNameItAsTheirHolder",
+	},
 }
