@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all="production replica-share restart flood overload-100 bad-moments nodes-48 calm-full calm commands loads memory eviction hitratio sdk rules embed proxy grace compression"
+all="production behind-proxy replica-share restart flood overload-100 bad-moments nodes-48 calm-full calm commands loads memory eviction hitratio sdk rules embed proxy grace compression"
 chosen=${*:-$all}
 work=$PWD/bin/results
 results=$PWD/docs/performance/results
@@ -109,6 +109,7 @@ study() {
         compare policies,production 3 '-memory 64 -logins 2000 -warm 50000 -valkey-factor 1.08 -peace 3s -least 0s -away 1s'
         compare dying 3 ''
         ;;
+    behind-proxy) compare behind-proxy 3 '-memory 64 -logins 2000 -warm 50000 -peace 3s' ;;
     replica-share) compare "$(brief policies,)replica-share" 1 '-memory 64 -logins 2000 -warm 50000 -peace 3s -least 0s -away 1s' ;;
     restart) compare "$(brief policies,)restart,restart-250" 3 '-memory 64 -logins 2000 -warm 50000 -peace 3s -least 0s' ;;
     flood) compare flood 3 '-memory 32 -peace 2s -warm 10000' ;;

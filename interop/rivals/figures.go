@@ -24,6 +24,7 @@ var (
 	keysKept   = figure{"keys kept, %", 1, func(p *period) float64 { return share(p.Kept, p.Sampled) }}
 	keyCount   = figure{"number of keys, % of before", 1, func(p *period) float64 { return share(p.Keys, p.KeysBefore) }}
 	cpuEach    = figure{"CPU a request, µs", 0, (*period).microsEach}
+	proxyCPU   = figure{"the proxy's CPU a request, µs", 0, (*period).proxyMicrosEach}
 	peerBytes  = figure{"MiB between nodes", 1, func(p *period) float64 { return float64(p.PeerBytes) / (1 << 20) }}
 	resident   = figure{"resident MiB", 0, func(p *period) float64 { return float64(p.Resident >> 20) }}
 	verdicts   = figure{"failure reports", 0, func(p *period) float64 { return float64(p.Deaths) }}

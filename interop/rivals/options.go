@@ -79,6 +79,9 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 		s.RowSize = o.records.meanSize()
 		s.Workers = 0
 	}
+	if s.BehindProxy { // the workers' requests would count as the application's
+		s.Workers = 0
+	}
 	s.Seed = cmp.Or(s.Seed, 1+rand.Uint64N(1_000_000))
 
 	for percent := range strings.SplitSeq(*fits, ",") {
@@ -143,6 +146,7 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.DurationVar(&s.RowTTL, "row-ttl", 0, "of rows, pages and the values of a wrong deploy; 0 is none")
 	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
 	flags.IntVar(&s.Workers, "workers", 16, "of an application behind the proxy, and of one with the SDK; 0 leaves both out, as -records does")
+	flags.BoolVar(&s.BehindProxy, "behind-proxy", false, "send the application's requests through the proxy, and leave the workers out")
 	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
 	flags.BoolVar(&s.Turnover, "turnover", false, "fill only by those reads, and then run the application until its misses add up to the memory")
 	flags.BoolVar(&s.Rewarm, "rewarm", false, "repeat those reads before an event if the cluster is no longer full")

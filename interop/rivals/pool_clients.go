@@ -66,11 +66,7 @@ func (r *run) agePools(ctx context.Context, client *redis.ClusterClient, _ *peri
 type viaProxy struct{ client *redis.Client }
 
 func (r *run) openProxy(ctx context.Context) (poolCache, error) {
-	proxy := machines.Proxy{Binary: r.proxyBinary, Flags: strings.Fields(r.ProxyFlags)}
-	if r.result.Product == production || r.result.Product == valkey { // with one timeout, so that their calls fail alike
-		proxy.Files = r.files
-	}
-	if err := r.cluster.StartProxy(ctx, proxy); err != nil {
+	if err := r.startProxy(ctx); err != nil {
 		return nil, err
 	}
 

@@ -69,6 +69,7 @@ func (results comparison) print(w io.Writer) {
 	results.classes(w)
 	results.pools(w)
 	results.table(w, 0, costColumns)
+	results.proxyCosts(w)
 	results.ratios(w)
 	results.overloads(w)
 

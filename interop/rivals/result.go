@@ -48,6 +48,7 @@ type period struct {
 	KeysBefore  int             `json:"keys_before"`
 	Keys        int             `json:"keys"`
 	Deaths      int             `json:"verdicts_of_death,omitempty"`
+	ProxyCPU    time.Duration   `json:"proxy_cpu_ns,omitempty"`
 	Overload    *overloaded     `json:"overload,omitempty"`
 	Pools       []pooled        `json:"pools,omitempty"`
 

@@ -85,6 +85,10 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 
+	if err := r.moveBehindProxy(ctx); err != nil {
+		return fmt.Errorf("proxy: %w", err)
+	}
+
 	defer r.closePools()
 	if err := r.openPools(ctx); err != nil {
 		return err
@@ -225,14 +229,21 @@ func (r *run) measure(work func() error) error {
 		return err
 	}
 
+	proxyBefore, err := r.proxySpent()
+	if err != nil {
+		return err
+	}
+
 	deaths := r.cluster.Deaths()
 	workErr := work()
 	r.period.Deaths = r.cluster.Deaths() - deaths
+	proxyAfter, proxyErr := r.proxySpent()
+	r.period.ProxyCPU = proxyAfter - proxyBefore
 	spent, err := r.meter.take()
 	r.period.cost = spent
 	r.period.Seconds = time.Since(r.app.tally.began).Seconds()
 
-	return cmp.Or(workErr, err)
+	return cmp.Or(workErr, err, proxyErr)
 }
 
 // finish adds the current period to the result.

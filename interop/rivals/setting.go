@@ -79,6 +79,8 @@ type setting struct {
 	Coarse    bool          `json:"coarse,omitempty"`
 	Turnover  bool          `json:"turnover,omitempty"`
 	SkipAfter bool          `json:"skip_after,omitempty"`
+
+	BehindProxy bool `json:"behind_proxy,omitempty"`
 }
 
 var popularities = []string{"steady", "shifting"}
@@ -178,6 +180,9 @@ func (s setting) String() string {
 	}
 	if s.Workers > 0 {
 		item("Beside it: %d requests a second for %d workers behind the proxy, and the same with the SDK", poolRate, s.Workers)
+	}
+	if s.BehindProxy {
+		item("The requests go through the proxy, except writes with `WAIT`")
 	}
 	if s.ProxyFlags != "" {
 		item("The proxy has `%s`", s.ProxyFlags)

@@ -95,6 +95,13 @@ var studies = []study{
 		page:       "events.md",
 	},
 	{
+		name:       "behind-proxy",
+		flags:      realSize + "-behind-proxy -events none",
+		contenders: []contender{ringProfile},
+		figures:    []figure{proxyCPU, cpuEach, p99, failed},
+		page:       "sdk.md",
+	},
+	{
 		name:  "replica-share",
 		flags: realSize + "-events kill",
 		contenders: []contender{

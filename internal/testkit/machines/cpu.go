@@ -32,7 +32,13 @@ func (m *Cluster) Usage() procstat.Usage {
 
 // AllCPU returns the CPU of all servers, proxies and Sentinels that ever ran.
 func (m *Cluster) AllCPU() (time.Duration, error) {
-	total := m.Usage().CPU
+	others, err := m.OtherCPU()
+
+	return m.Usage().CPU + others, err
+}
+
+// OtherCPU returns the CPU of all processes that are no servers: proxies and Sentinels.
+func (m *Cluster) OtherCPU() (total time.Duration, err error) {
 	for _, p := range m.proxies {
 		total += p.spent
 	}
