@@ -156,7 +156,7 @@ func (b *Barrier) noteBackups(holder Peer, list []ExportedSlots) {
 
 			// One is enough, and a holder that is never told would keep its own.
 			if !b.gained.Has(slot) || (all.backup != Export{} && all.backup != offer) {
-				b.slots.Decline(slot, offer)
+				b.slots.DeclineBackup(slot, offer, b.pending[holder.ID].ID)
 				continue
 			}
 

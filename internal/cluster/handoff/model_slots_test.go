@@ -63,6 +63,8 @@ func (s *bitSlots) Decline(slot uint16, c Export) {
 	}
 }
 
+func (s *bitSlots) DeclineBackup(slot uint16, offer Export, _ uint64) { s.Decline(slot, offer) }
+
 func (s *bitSlots) DropSlot(slot uint16, _ Reason) {
 	c := s.cell(slot)
 	c.value, c.open, c.to = 0, false, Export{}

@@ -60,6 +60,8 @@ type Slots interface {
 	Remainders(slot uint16) []reconcile.Remainder
 	// Decline lets c.Peer know that it need not keep its branch of the slot.
 	Decline(slot uint16, c Export)
+	// DeclineBackup is the same for a backup, whose name does not say which Ask it has answered.
+	DeclineBackup(slot uint16, offer Export, ask uint64)
 }
 
 // Import says what a window takes.

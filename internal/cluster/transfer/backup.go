@@ -64,6 +64,7 @@ func (w *Window) fromBackup(gone func(handoff.Peer) bool) *Window {
 
 	next := &Window{t: w.t, slot: w.slot, gen: w.gen, opened: w.opened, listsFrom: w.listsFrom, sieve: w.sieve}
 	next.Import = handoff.Import{From: w.Backup, Remainders: w.Remainders}
+	next.rescueAsk = w.BackupAsk
 	next.shared.Store(w.shared.Load())
 
 	return next
@@ -84,6 +85,16 @@ func (t *Transfer) turnToBackup(w *Window, gone func(handoff.Peer) bool) bool {
 	t.table().windows[w.slot].Store(next)
 
 	return true
+}
+
+// DeclineBackup implements Slots.
+func (t *Transfer) DeclineBackup(slot uint16, offer handoff.Export, ask uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if !t.takes(slot, offer) {
+		t.decline(slot, handoff.Export{Peer: offer.Peer, Ask: ask})
+	}
 }
 
 // releaseBackup lets the holder know that a window needs it no more. mu is held.

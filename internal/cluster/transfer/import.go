@@ -53,7 +53,8 @@ type Window struct {
 	opened int64       // ms
 	full   atomic.Bool // some lent entries have found no room, and stay at the source
 
-	listsFrom int64 // the keys that were changed since it opened are listed with this time or a later one
+	listsFrom int64  // the keys that were changed since it opened are listed with this time or a later one
+	rescueAsk uint64 // if From is a backup: the Ask that has offered it, which From does not name
 
 	tier        engine.Tier // of what the source sends next; only the source's goroutine changes it
 	onlyStrings atomic.Bool // the source has said that it has no collection

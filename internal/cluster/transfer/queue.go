@@ -39,7 +39,7 @@ func (t *Transfer) dequeue(slot uint16) *Window {
 	}
 	if t.closed || !t.eng.Window(slot).Open {
 		for _, w := range queue {
-			t.decline(slot, w.From)
+			t.decline(slot, handoff.Export{Peer: w.From.Peer, Ask: w.answeredAsk()})
 			t.releaseBackup(w)
 		}
 		return nil

@@ -114,7 +114,7 @@ func (s *source) remove(w *Window, tell bool) {
 	delete(s.left, w.slot)
 	s.over++
 	if tell {
-		s.done.add(w.slot, w.From.Ask)
+		s.done.add(w.slot, w.answeredAsk())
 		s.tries = 0
 		if w.full.Load() {
 			s.full.Add(w.slot)

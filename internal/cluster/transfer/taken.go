@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -38,6 +39,9 @@ func (f finishedSlots) byAsk() map[uint64]*handoff.Set {
 
 	return groups
 }
+
+// answeredAsk is the Ask that the word about a window names.
+func (w *Window) answeredAsk() uint64 { return cmp.Or(w.rescueAsk, w.From.Ask) }
 
 // tell lets the source drop slots. It drops them by itself after some minutes.
 func (s *source) tell(done finishedSlots) {

@@ -1,0 +1,42 @@
+package transfer
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+)
+
+// A backup is named by a hash of its giver, which as an Ask would be later than any export.
+func TestWordAboutABackupNamesTheAskThatOfferedIt(t *testing.T) {
+	const offeredTo = 6
+	vanished := export(peer(2, 1), 5)
+
+	for name, end := range map[string]func(p *pair, backup handoff.Export){
+		"declined": func(p *pair, backup handoff.Export) { p.taker.DeclineBackup(p.slot, backup, offeredTo) },
+		"fetched from": func(p *pair, backup handoff.Export) {
+			p.taker.Import(p.slot, handoff.Import{From: vanished, Backup: backup, BackupAsk: offeredTo})
+			p.taker.Adopted(&handoff.Targets{Members: []handoff.Peer{backup.Peer}})
+			p.taker.CloseAll()
+		},
+	} {
+		within(t, func(t *testing.T, p *pair) {
+			asks := make(chan uint64, 8)
+			p.level = feature.DatedTaken
+			p.giver.o.OnImported = func(by handoff.Export, _, _ []handoff.Range) { asks <- by.Ask }
+
+			end(p, export(p.from.Peer, vanished.Peer.Process()))
+			time.Sleep(time.Second)
+
+			var told []uint64
+			for len(asks) > 0 {
+				told = append(told, <-asks)
+			}
+			if !slices.Equal(told, []uint64{offeredTo}) {
+				t.Errorf("%s: the holder was told of the Asks %v, want only %d", name, told, offeredTo)
+			}
+		})
+	}
+}
