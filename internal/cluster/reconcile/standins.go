@@ -5,7 +5,8 @@ import "slices"
 // AcquitStandIns is for a node that was cut off while it took its file's slots back, and opened them alone. It could not
 // tell which members had served a slot meanwhile, so it has a gap for each, with a Final term. A branch that has been
 // served ever since the loan knows better: it has a gap of its own for a holder that has really vanished. Without this, the
-// gap of a member that never held the slot would stay open, and withhold the entries of that branch too.
+// gap of a member that never held the slot would stay open, and withhold the entries of that branch too. The gap of a holder
+// that has vanished must stay: the heir's own only lets entries fade, and a file's old values would be served meanwhile.
 func AcquitStandIns(branches []Branch) {
 	suspected := func(g Gap) bool { return !g.Copied && (g.Holder.Process != 0) && (g.Holder == Final(g.Holder.Process)) }
 
@@ -21,8 +22,9 @@ func AcquitStandIns(branches []Branch) {
 
 			return o.Live && o.Covers(loan) && !lender
 		}
-		if slices.ContainsFunc(branches, isHeir) {
-			b.History = b.Without(suspected)
+		if heir := slices.IndexFunc(branches, isHeir); heir >= 0 {
+			acquitted := func(g Gap) bool { return suspected(g) && (branches[heir].gapOf(g.Holder.Process) < 0) }
+			b.History = b.Without(acquitted)
 		}
 	}
 }

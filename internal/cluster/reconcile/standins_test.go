@@ -13,12 +13,14 @@ func TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		terms    []Term
+		gaps     []Gap
 		live     bool
 		withheld bool
 	}{
-		"the heir":                  {terms: []Term{loan, heirs}, live: true},
-		"an heir that has stopped":  {terms: []Term{loan, heirs}, withheld: true},
-		"a branch of another start": {terms: []Term{heirs}, live: true, withheld: true},
+		"an heir that has lost the suspect": {terms: []Term{loan, heirs}, gaps: Copies(Term{Process: 3, Ask: 7}, alone+2000).Gaps, live: true, withheld: true},
+		"the heir":                          {terms: []Term{loan, heirs}, live: true},
+		"an heir that has stopped":          {terms: []Term{loan, heirs}, withheld: true},
+		"a branch of another start":         {terms: []Term{heirs}, live: true, withheld: true},
 	} {
 		file := Branch{Entries: 2, Live: true}
 		file.Born = 1000
@@ -29,6 +31,7 @@ func TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack(t *testing.T) {
 		other := Branch{Entries: 2, Live: c.live}
 		other.Born = 1000
 		other.Terms = c.terms
+		other.Gaps = c.gaps
 		other.Handovers = []Handover{{Term: loan, At: lent, Kept: true}}
 
 		branches := []Branch{file, other}

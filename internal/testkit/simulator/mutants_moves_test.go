@@ -125,8 +125,8 @@ var moveMutants = []mutant{
 	{
 		name:  "a stand-in stays under suspicion when the heir of the loan is back",
 		file:  "reconcile/standins.go",
-		right: "b.History = b.Without(suspected)",
-		wrong: "",
+		right: "b.History = b.Without(acquitted)",
+		wrong: "_ = acquitted",
 		pkg:   "reconcile",
 		test:  "TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack",
 	},
@@ -193,5 +193,21 @@ var moveMutants = []mutant{
 		wrong: "return h",
 		pkg:   "reconcile",
 		test:  "TestCopiesOfANodeThatNeverServedNameItAsTheirHolder",
+	},
+	{
+		name:  "a stand-in that has really vanished is acquitted",
+		file:  "reconcile/standins.go",
+		right: " && (branches[heir].gapOf(g.Holder.Process) < 0)",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestSuspectedStandInHidesNothingOnceTheHeirOfTheLoanIsBack",
+	},
+	{
+		name:  "the end of an import from a backup ends every later export",
+		file:  "transfer/taken.go",
+		right: "cmp.Or(w.rescueAsk, w.From.Ask)",
+		wrong: "cmp.Or(w.From.Ask)",
+		pkg:   "transfer",
+		test:  "TestWordAboutABackupNamesTheAskThatOfferedIt",
 	},
 }
