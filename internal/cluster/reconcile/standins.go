@@ -45,3 +45,26 @@ func DateCopies(branches []Branch, lost []Term) {
 		}
 	}
 }
+
+// DropEarlierLosses corrects copies that have taken over while members still named an earlier vanished holder, as they do for
+// a minute. The copies then have a gap for that one too, of the same time as their owner's. If the owner's branch is back, and
+// has that loss on record, it came before the owner's turn. Dated later, it would put all of the owner's entries in doubt.
+func DropEarlierLosses(branches []Branch) {
+	for i := range branches {
+		copies := &branches[i]
+		from, copied := copies.CopiedFrom()
+		if !copied {
+			continue
+		}
+
+		earlier := func(g Gap) bool {
+			namedWithOwner := !g.Copied && (g.Due == 0) && (g.At == from.At)
+			precedesOwner := func(o Branch) bool { return o.Covers(from.Holder) && (o.gapOf(g.Holder.Process) >= 0) }
+
+			return namedWithOwner && (slices.ContainsFunc(branches[:i], precedesOwner) || slices.ContainsFunc(branches[i+1:], precedesOwner))
+		}
+		if slices.ContainsFunc(copies.Gaps, earlier) {
+			copies.History = copies.Without(earlier)
+		}
+	}
+}

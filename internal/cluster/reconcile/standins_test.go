@@ -76,3 +76,41 @@ func TestCopiesOfANodeThatNeverServedNameItAsTheirHolder(t *testing.T) {
 		t.Errorf("the copies were first held by process %d, want %d", successor, holder.Process)
 	}
 }
+
+func TestLossFromBeforeItsTurnPutsNoReturningOwnerInDoubt(t *testing.T) {
+	const (
+		crash    = 10_000
+		takeover = 58_000
+		now      = 60_000
+	)
+	crashed := Term{Process: 1, Ask: 5}
+	frozen := Term{Process: 2, Ask: 9}
+
+	for name, c := range map[string]struct {
+		onRecord bool
+		namedAt  int64
+		doubted  bool
+	}{
+		"the owner has the loss on record": {onRecord: true, namedAt: takeover},
+		"the owner has never heard of it":  {namedAt: takeover, doubted: true},
+		"it was lost on another occasion":  {onRecord: true, namedAt: takeover - 20_000, doubted: true},
+	} {
+		owner := Branch{Entries: 5}
+		owner.Born = crash
+		owner.Terms = []Term{frozen}
+		if c.onRecord {
+			owner.Gaps = []Gap{{Holder: crashed, At: crash, Copied: true}}
+		}
+
+		copies := Branch{Entries: 5, Live: true}
+		copies.Born = takeover
+		copies.Terms = []Term{{Process: 3, Ask: 1}}
+		copies.Gaps = []Gap{{Holder: frozen, At: takeover, Copied: true}, {Holder: crashed, At: c.namedAt}}
+
+		branches := []Branch{owner, copies}
+		DropEarlierLosses(branches)
+		if _, results := Merge(now, branches, nil); results[0].Unsure != c.doubted {
+			t.Errorf("%s: its entries are in doubt: %v; want %v", name, results[0].Unsure, c.doubted)
+		}
+	}
+}

@@ -210,4 +210,12 @@ var moveMutants = []mutant{
 		pkg:   "transfer",
 		test:  "TestWordAboutABackupNamesTheAskThatOfferedIt",
 	},
+	{
+		name:  "a crash before its turn puts a returning owner in doubt",
+		file:  "reconcile/standins.go",
+		right: "copies.History = copies.Without(earlier)",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestLossFromBeforeItsTurnPutsNoReturningOwnerInDoubt",
+	},
 }
