@@ -117,8 +117,8 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 		}
 	}
 
-	if b.history[slot] != nil { // it may have an earlier term of the giver, and must not pass for the original
-		giver = reconcile.Final(giver.Process)
+	if own := b.history[slot]; own != nil {
+		giver = termBeyond(own, giver)
 	}
 
 	part := reported{from: all.orphan.Export}
@@ -131,6 +131,18 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 
 	all.parts = []reported{part}
 	b.unmerged[slot] = all
+}
+
+// termBeyond returns the earliest term from t on that a history does not cover. The branch here may have an earlier term of
+// an orphan's giver, and must not pass for the original. But the giver's own branch must, if it was only cut off.
+func termBeyond(h *reconcile.History, t reconcile.Term) reconcile.Term {
+	for _, held := range h.Terms {
+		if (held.Process == t.Process) && (held != reconcile.Final(t.Process)) {
+			t.Ask = max(t.Ask, held.Ask+1)
+		}
+	}
+
+	return t
 }
 
 // replacedByCopies tells whether the branch here began from copies of an exported one, and is about to give way to it.

@@ -211,6 +211,14 @@ var moveMutants = []mutant{
 		test:  "TestWordAboutABackupNamesTheAskThatOfferedIt",
 	},
 	{
+		name:    "a giver that returns does not count as the original of its orphan",
+		file:    "handoff/orphan.go",
+		right:   "giver = termBeyond(own, giver)",
+		wrong:   "giver = reconcile.Final(giver.Process)",
+		script:  "giver-is-cut-off-as-a-file-returns",
+		finding: "lost",
+	},
+	{
 		name:  "a crash before its turn puts a returning owner in doubt",
 		file:  "reconcile/standins.go",
 		right: "copies.History = copies.Without(earlier)",
