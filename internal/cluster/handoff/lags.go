@@ -64,11 +64,12 @@ func (b *Barrier) attachLags(asked []Range) {
 	}
 }
 
-// saveLags gives them to the branches of a warm file. What the process has handed over is judged by its taker's log.
+// saveLags gives them to the branches of a warm file. What the process has handed over is judged by its taker's log. But a
+// branch that still has its changes was never acknowledged, so its agreement may not have arrived, and copies may stand in for it.
 func (b *Barrier) saveLags(r *reconcile.Inventory) {
 	var own Set
 	for _, p := range r.All() {
-		if b.history[p.Slot] != nil {
+		if (b.history[p.Slot] != nil) || (p.Changes.Len() > 0) {
 			own.Add(p.Slot)
 		}
 	}

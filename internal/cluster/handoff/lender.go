@@ -75,6 +75,11 @@ func (b *Barrier) dropStrandedLoan(slot uint16, parts []reported, local int) {
 		since := file.Terms[slices.Index(file.Terms, loan)+1:]
 		whole := slices.ContainsFunc(since, func(t reconcile.Term) bool { return t == reconcile.Final(t.Process) })
 
+		// Copies of the lender give way to its file, so they cannot replace it.
+		if slices.ContainsFunc(parts, func(p reported) bool { return p.StandsInFor(&file.Branch, loan) }) {
+			continue
+		}
+
 		continues := func(p reported) bool { return (!p.Stored || len(p.Given) == 0) && p.Covers(loan) }
 		if whole || slices.ContainsFunc(parts, continues) || !slices.ContainsFunc(parts, replaces) {
 			continue

@@ -68,3 +68,16 @@ func DropEarlierLosses(branches []Branch) {
 		}
 	}
 }
+
+// StandsInFor tells whether b has been served from copies of a lender whose loan never reached its taker. Had a taker served
+// the slot and vanished, b would have a gap that the lender does not know.
+func (b *Branch) StandsInFor(lender *Branch, loan Term) bool {
+	from, copied := b.CopiedFrom()
+	if !b.Live || !copied || (from.Holder.Process != loan.Process) || !lender.Covers(from.Holder) {
+		return false
+	}
+
+	unknown := func(g Gap) bool { return (g != from) && (lender.gapOf(g.Holder.Process) < 0) }
+
+	return !slices.ContainsFunc(b.Gaps, unknown)
+}

@@ -114,3 +114,34 @@ func TestLossFromBeforeItsTurnPutsNoReturningOwnerInDoubt(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCopiesOfTheLenderStandInForIt(t *testing.T) {
+	const takeover = 58_000
+
+	loan := Term{Process: 1, Ask: 6}
+	copied := Term{Process: 1, Ask: 4}
+	taker := Term{Process: 2, Ask: 9}
+	earlier := Term{Process: 5, Ask: 1}
+
+	for name, c := range map[string]struct {
+		gaps     []Gap
+		standsIn bool
+	}{
+		"copies of the lender":          {[]Gap{{Holder: copied, At: takeover, Copied: true}}, true},
+		"with a loss that it knows":     {[]Gap{{Holder: copied, At: takeover, Copied: true}, {Holder: earlier, At: takeover}}, true},
+		"with a taker that has gone":    {[]Gap{{Holder: copied, At: takeover, Copied: true}, {Holder: taker, At: takeover}}, false},
+		"copies of the taker":           {[]Gap{{Holder: taker, At: takeover, Copied: true}}, false},
+		"copies of a later turn of its": {[]Gap{{Holder: Term{Process: 1, Ask: 8}, At: takeover, Copied: true}}, false},
+	} {
+		file := Branch{Entries: 5, Stored: true}
+		file.Terms = []Term{loan}
+		file.Gaps = []Gap{{Holder: earlier, At: 1000}}
+
+		copies := Branch{Entries: 5, Live: true}
+		copies.Gaps = c.gaps
+
+		if got := copies.StandsInFor(&file, loan); got != c.standsIn {
+			t.Errorf("%s: they stand in for it: %v; want %v", name, got, c.standsIn)
+		}
+	}
+}

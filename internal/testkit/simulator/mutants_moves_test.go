@@ -219,6 +219,22 @@ var moveMutants = []mutant{
 		finding: "lost",
 	},
 	{
+		name:    "a handover without an answer is saved without its lags",
+		file:    "handoff/lags.go",
+		right:   "(b.history[p.Slot] != nil) || (p.Changes.Len() > 0)",
+		wrong:   "b.history[p.Slot] != nil",
+		script:  "giver-saves-without-an-answer",
+		finding: "lost",
+	},
+	{
+		name:    "a loan that never arrived counts as stranded",
+		file:    "reconcile/standins.go",
+		right:   "return !slices.ContainsFunc(b.Gaps, unknown)",
+		wrong:   "return false && !slices.ContainsFunc(b.Gaps, unknown)",
+		script:  "giver-saves-without-an-answer",
+		finding: "lost",
+	},
+	{
 		name:  "a crash before its turn puts a returning owner in doubt",
 		file:  "reconcile/standins.go",
 		right: "copies.History = copies.Without(earlier)",

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -209,8 +210,9 @@ func (w *world) endInOrder(p *process, how string) {
 	p.ending, p.told = how, time.Now()
 	w.noteMove(p)
 	started := p.started
+	limit := cmp.Or(w.drainLimit, setting.DefaultDrainLimit)
 	w.tasks.Go(func() { // ends with the drain, or when the process is killed
-		ctx, cancel := context.WithTimeout(context.Background(), setting.DefaultDrainLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
 		p.cancel()
 		if started {

@@ -147,13 +147,23 @@ func (x *stumbling) beginMove() {
 	}
 
 	if x.options["in"] == inDrain {
+		w.limitDrains(w.duration(x.options["drain-timeout"], 0))
 		w.term(mover)
+		w.limitDrains(0)
 	} else {
 		w.start(mover)
 		w.awaitStep(x.mover, w.number(x.options["step"], 1))
 	}
 
 	pass(w.duration(x.options["after"], 0))
+}
+
+// limitDrains sets the timeout of the drains that begin from now on; 0 is the default.
+func (w *world) limitDrains(limit time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.drainLimit = limit
 }
 
 // awaitLostAgreement lets the later agreements of a process arrive.
@@ -267,6 +277,11 @@ func (d *author) drawStumbles() {
 	alone := ""
 	if (in == inDrain) && (victim == mover) && (lasts > 10*time.Second) {
 		alone = "alone=15s"
+	}
+
+	// With a short timeout it saves before it has taken its slots back.
+	if (alone != "") && (lasts.Milliseconds()%4 < 2) {
+		alone += " drain-timeout=8s"
 	}
 
 	d.say("stumble %s in=%s victim=%s by=%s step=%d after=%v for=%v rolling=%s %s %s %s", mover, in, victim,

@@ -65,6 +65,8 @@ type world struct {
 	told          bool      // their rule has when=outage
 	declaredUntil time.Time // then no node may serve them after this
 
+	drainLimit time.Duration // 0: the default; mu guards it
+
 	mu        sync.Mutex
 	sites     []*site
 	machines  map[string]*machine
