@@ -136,6 +136,10 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 // termBeyond returns the earliest term from t on that a history does not cover. The branch here may have an earlier term of
 // an orphan's giver, and must not pass for the original. But the giver's own branch must, if it was only cut off.
 func termBeyond(h *reconcile.History, t reconcile.Term) reconcile.Term {
+	if t.Ask == 0 { // nobody knows the term, so the stale file of a third node could cover any but the last
+		return reconcile.Final(t.Process)
+	}
+
 	for _, held := range h.Terms {
 		if (held.Process == t.Process) && (held != reconcile.Final(t.Process)) {
 			t.Ask = max(t.Ask, held.Ask+1)

@@ -57,3 +57,24 @@ func TestSlotWaitsBrieflyForAHolderThatMissesADeath(t *testing.T) {
 		t.Error("the slot waits without end")
 	}
 }
+
+func TestOnlyTheGiversLatestBranchPassesForTheOriginalOfAnOrphan(t *testing.T) {
+	for name, c := range map[string]struct {
+		inFile, named uint64 // Asks of the giver; 0: none
+		want          reconcile.Term
+	}{
+		"the file is from before its time": {named: 40, want: reconcile.Term{Process: deadGiver, Ask: 40}},
+		"the file has an earlier term":     {inFile: 12, named: 40, want: reconcile.Term{Process: deadGiver, Ask: 40}},
+		"the file has the term":            {inFile: 41, named: 40, want: reconcile.Term{Process: deadGiver, Ask: 42}},
+		"nobody names the term":            {inFile: 12, want: reconcile.Final(deadGiver)},
+	} {
+		var file reconcile.History
+		if c.inFile != 0 {
+			file = file.HeldBy(reconcile.Term{Process: deadGiver, Ask: c.inFile})
+		}
+
+		if got := termBeyond(&file, reconcile.Term{Process: deadGiver, Ask: c.named}); got != c.want {
+			t.Errorf("%s: the orphan has the term %v; want %v", name, got, c.want)
+		}
+	}
+}
