@@ -84,7 +84,12 @@ func (b *Branch) repeatsUntil(original *Branch) int64 {
 	for _, g := range b.Gaps {
 		// Such a holder may have brought early changes from another side of a split.
 		foreign := func(t Term) bool { return t.Process != g.Successor && !original.Covers(t) }
-		if b.unfetchedIn(g, original) != nil && !slices.ContainsFunc(b.Terms, foreign) {
+
+		// A keeper that drains passes the reserve on. A merge with such changes would have ended that record: see inherit.
+		passedOn := func(h Handover) bool { return (h.Process == g.Successor) && (h.At >= g.At) && !h.Mixed }
+
+		unmixed := !slices.ContainsFunc(b.Terms, foreign) || slices.ContainsFunc(b.Handovers, passedOn)
+		if (b.unfetchedIn(g, original) != nil) && unmixed {
 			return g.At
 		}
 	}

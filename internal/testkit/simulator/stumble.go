@@ -14,7 +14,8 @@ import (
 // The moves in which a machine stumbles.
 const (
 	inJoin    = "join"
-	inDrain   = "drain"
+	inDrain   = "drain"   // after SIGTERM; it lends its entries, and saves them
+	inRemoval = "removal" // a drain for good, as an operator orders it
 	inReturn  = "return"  // after SIGTERM, with its file
 	inRebirth = "rebirth" // after a crash
 )
@@ -96,13 +97,13 @@ func (x *stumbling) prepare() {
 	}
 
 	switch in := x.options["in"]; in {
-	case inJoin, inDrain:
+	case inJoin, inDrain, inRemoval:
 	case inReturn:
 		x.takeAway(byTerm)
 	case inRebirth:
 		x.takeAway(byKill)
 	default:
-		w.tb.Fatalf("%s: %q is no move; allowed: join, drain, return, rebirth", w.act, in)
+		w.tb.Fatalf("%s: %q is no move; allowed: join, drain, removal, return, rebirth", w.act, in)
 	}
 
 	x.endChanges()
@@ -136,7 +137,7 @@ func (x *stumbling) beginMove() {
 	mover := Act{Words: []string{x.mover.name}, Options: map[string]string{"together": "yes"}}
 
 	giver := x.victim
-	if x.options["in"] == inDrain {
+	if (x.options["in"] == inDrain) || (x.options["in"] == inRemoval) {
 		giver = x.mover
 	}
 	if running := w.responsive([]string{giver.name}); (x.options["upset"] == "agreement") && (len(running) > 0) {
@@ -146,11 +147,14 @@ func (x *stumbling) beginMove() {
 		defer w.awaitLostAgreement(p)
 	}
 
-	if x.options["in"] == inDrain {
+	switch {
+	case x.options["in"] == inRemoval:
+		w.drain(mover)
+	case x.options["in"] == inDrain:
 		w.limitDrains(w.duration(x.options["drain-timeout"], 0))
 		w.term(mover)
 		w.limitDrains(0)
-	} else {
+	default:
 		w.start(mover)
 		w.awaitStep(x.mover, w.number(x.options["step"], 1))
 	}
@@ -282,6 +286,11 @@ func (d *author) drawStumbles() {
 	// With a short timeout it saves before it has taken its slots back.
 	if (alone != "") && (lasts.Milliseconds()%4 < 2) {
 		alone += " drain-timeout=8s"
+	}
+
+	// A node that stops for a restart while another fails makes two machines that are out: see taker-fails-as-its-lender-stops.
+	if (in == inDrain) && (victim != mover) {
+		in = inRemoval
 	}
 
 	d.say("stumble %s in=%s victim=%s by=%s step=%d after=%v for=%v rolling=%s %s %s %s", mover, in, victim,

@@ -39,7 +39,7 @@ var verbs = map[string]verb{
 
 	"comeback": {"NODE... [step=N] [after=DURATION] [kill=NODE] [term=NODE]", 1, (*world).comeBack},
 
-	"stumble": {"NODE [in=join|drain|return|rebirth] [rolling=yes] [step=N] [after=DURATION] [victim=NODE] [by=freeze|unplug|oneway|kill] [for=DURATION] [revoke=lag] [upset=agreement] [alone=DURATION] [drain-timeout=DURATION]", 1, (*world).stumble},
+	"stumble": {"NODE [in=join|drain|removal|return|rebirth] [rolling=yes] [step=N] [after=DURATION] [victim=NODE] [by=freeze|unplug|oneway|kill] [for=DURATION] [revoke=lag] [upset=agreement] [alone=DURATION] [drain-timeout=DURATION]", 1, (*world).stumble},
 
 	"backup":   {"NODE", 1, (*world).backUp},
 	"rollback": {"NODE", 1, (*world).rollBack},
