@@ -67,6 +67,14 @@ func TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged(t *testing.T) {
 			c.History = c.HeldBy(Term{3, 1})
 			c.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 2000}}
 		}, "-8 78"},
+		{"but not from one that the keeper has passed the reserve to", func(_, c *Branch) {
+			c.History = c.HandedOver(Handover{Term: Term{2, 5}, At: 5000}).HeldBy(Term{3, 1})
+			c.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 2000}}
+		}, "78 78"},
+		{"unless other entries have joined it there", func(_, c *Branch) {
+			c.History = c.HandedOver(Handover{Term: Term{2, 5}, At: 5000, Mixed: true}).HeldBy(Term{3, 1})
+			c.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 2000}}
+		}, "-8 78"},
 		{"its log is incomplete from before", func(o, _ *Branch) { o.Changes.Unlisted = 2999 }, "78 78"},
 		{"its log has overflowed", func(o, _ *Branch) { o.Changes.Unlisted = 3000 }, "78 --"},
 		{"it was flushed", func(o, _ *Branch) { o.Changes.Flushed = 2999 }, "78 --"},

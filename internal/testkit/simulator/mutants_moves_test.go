@@ -235,12 +235,12 @@ var moveMutants = []mutant{
 		finding: "lost",
 	},
 	{
-		name:    "a reserve that has moved on repeats its giver's changes",
-		file:    "reconcile/unfetched.go",
-		right:   " || slices.ContainsFunc(b.Handovers, passedOn)",
-		wrong:   " || (false && slices.ContainsFunc(b.Handovers, passedOn))",
-		script:  "taker-is-cut-off-in-a-removal",
-		finding: "lost",
+		name:  "a reserve that has moved on repeats its giver's changes",
+		file:  "reconcile/unfetched.go",
+		right: " || slices.ContainsFunc(b.Handovers, passedOn)",
+		wrong: " || (false && slices.ContainsFunc(b.Handovers, passedOn))",
+		pkg:   "reconcile",
+		test:  "TestCopiesLoseOnlyWhatAnUnfinishedOwnerHasChanged",
 	},
 	{
 		name:  "a crash before its turn puts a returning owner in doubt",
