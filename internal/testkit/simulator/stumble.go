@@ -288,8 +288,8 @@ func (d *author) drawStumbles() {
 		alone += " drain-timeout=8s"
 	}
 
-	// A node that stops for a restart while another fails makes two machines that are out: see taker-fails-as-its-lender-stops.
-	if (in == inDrain) && (victim != mover) {
+	// Only a node that leaves for good keeps a reserve for a taker that fails, so both kinds of drain are drawn.
+	if (in == inDrain) && (victim != mover) && (after.Microseconds()%2 == 0) {
 		in = inRemoval
 	}
 
