@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/transport/certs"
 	"github.com/ringcache/ringcache/internal/transport/server"
@@ -32,6 +34,7 @@ type Instance struct {
 	done    chan struct{}
 	wg      sync.WaitGroup
 
+	draining atomic.Bool
 	closing  sync.Once
 	closeErr error
 }
@@ -91,6 +94,11 @@ func (r *Instance) shutDown(drainLimit time.Duration) {
 }
 
 func (r *Instance) drain(ctx context.Context, sessions time.Duration) error {
+	// SIGTERM often follows an operator's order to drain. Closing now would cut the handover short; only a save is meant to.
+	if r.draining.Swap(true) && !r.n.Staying() && await.Receive(ctx, r.done) {
+		return r.Close()
+	}
+
 	r.joining.end()
 	r.reg.end()
 	r.n.DrainGroups(ctx)
