@@ -21,6 +21,9 @@ import (
 // probeHold bounds that wait, so that the node does not count as slow for it.
 const probeHold = timing.Slow - timing.Tick
 
+// restartWithin is for how long a member that has gone still counts as one of several.
+const restartWithin = 10 * time.Minute
+
 // The stages of an isolation.
 const (
 	connected uint32 = iota
@@ -40,6 +43,8 @@ type isolation struct {
 	// A check holds the node's clients up, so one that has led nowhere is not repeated for the same reason.
 	heardInVain atomic.Bool // peers answer, but none is a witness of the cut: a new node has come, say
 	apart       atomic.Bool // witnesses answer, but the node cannot rejoin them
+
+	severalUntil time.Duration // see hasSeveralPeers; it belongs to run
 }
 
 // watchIsolation follows each tick, and ends an isolation by a check or by recheck.
@@ -51,7 +56,7 @@ func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 
 	switch {
 	case stage == connected:
-		if silent && c.members > 2 && c.suspects { // of two nodes, neither is the one that is cut off
+		if several := i.hasSeveralPeers(c, g.clock.Elapsed()); silent && several && c.suspects {
 			i.began.Store(int64(g.clock.Elapsed()))
 			i.since.Store(g.heard.Load())
 			i.heardInVain.Store(false)
@@ -67,6 +72,16 @@ func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 		recheck(Absence{Isolated: g.isolatedFor()})
 		g.endIsolation()
 	}
+}
+
+// hasSeveralPeers follows each tick outside of an isolation. Of two nodes, neither is the one that is cut off. But a
+// third that is away for a restart may come back on the other side.
+func (i *isolation) hasSeveralPeers(c cluster, now time.Duration) bool {
+	if c.members > 2 {
+		i.severalUntil = now + restartWithin
+	}
+
+	return (c.members > 1) && (now < i.severalUntil)
 }
 
 // awaitsCheck tells whether the answer of a witness would begin a check.

@@ -189,3 +189,22 @@ func TestLastSurvivorDialsLittleAndNotForEver(t *testing.T) {
 		}
 	})
 }
+
+func TestOneOfTwoCanBeIsolatedWhileAThirdRestarts(t *testing.T) {
+	var i isolation
+	for _, tick := range []struct {
+		at      time.Duration
+		members int
+		several bool
+	}{
+		{time.Second, 2, false},
+		{time.Minute, 3, true},
+		{2 * time.Minute, 2, true},
+		{3 * time.Minute, 1, false},
+		{time.Minute + restartWithin, 2, false},
+	} {
+		if got := i.hasSeveralPeers(cluster{members: tick.members}, tick.at); got != tick.several {
+			t.Errorf("after %v, with %d members: %v", tick.at, tick.members, got)
+		}
+	}
+}
