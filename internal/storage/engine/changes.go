@@ -127,8 +127,8 @@ type changeLogs struct {
 	until atomic.Uint64 // keys are listed while notes is less
 	keys  atomic.Int64  // listed now
 	notes atomic.Uint64 // changes that were listed, or would have been with more room
-	// renews says that a renewal was listed since TrimChanges has last found the list empty.
-	renews atomic.Bool
+	// renews is what renewals add to each key: the most since TrimChanges has last found the list empty.
+	renews atomic.Int64
 
 	purges purgeLog
 
@@ -191,11 +191,7 @@ func (e *Engine) ListedIn(slot uint16) int64 {
 
 // ListBytes returns about how much of the Go heap the list takes.
 func (e *Engine) ListBytes() int64 {
-	if e.logs.renews.Load() {
-		return e.logs.keys.Load() * (ChangeBytes + renewalBytes)
-	}
-
-	return e.logs.keys.Load() * ChangeBytes
+	return e.logs.keys.Load() * (ChangeBytes + e.logs.renews.Load())
 }
 
 func (e *Engine) listCapacity() int64 {
@@ -210,11 +206,13 @@ func (t *Txn) Writing() { t.writing, t.special = true, true }
 func (s *shard) logChange(m *mutation) {
 	e, i := s.e, int(m.slot>>s.e.bits)
 	if e.logs.notes.Load() >= e.logs.until.Load() && s.cells[i].Load()&cellWindow == 0 && s.withholding.Load() == 0 {
-		s.log.unlisted[i] = e.recent()
-		if e.hasSweeper {
-			s.log.unlisted[i] += clockLag
+		if at := e.recent(); !s.log.followsStandstill(i, at) {
+			s.log.unlisted[i] = at
+			if e.hasSweeper {
+				s.log.unlisted[i] += clockLag
+			}
+			return
 		}
-		return
 	}
 	if e.logs.notes.Load() < MaxCounted {
 		e.logs.notes.Add(1)
@@ -225,7 +223,7 @@ func (s *shard) logChange(m *mutation) {
 		c.At = max(now, win.listsFrom)
 	}
 	if m.renewal {
-		s.log.listRenewal(i, Renewal{Fingerprint: c.Fingerprint, At: c.At})
+		s.log.listRenewal(i, Renewal{Fingerprint: c.Fingerprint, At: c.At, Deadline: renewedUntil(m.deadline)})
 		return
 	}
 	if m.written {
@@ -336,7 +334,7 @@ func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
 			c.Keys = append(c.Keys, k.change(now))
 		}
 		if stamp := set.renewedAt(place); stamp != 0 {
-			c.Renewals = append(c.Renewals, Renewal{Fingerprint: k.fingerprint, At: timeOf(stamp, now)})
+			c.Renewals = append(c.Renewals, Renewal{Fingerprint: k.fingerprint, At: timeOf(stamp, now), Deadline: set.deadlineAt(place)})
 		}
 	}
 	if take {
@@ -386,7 +384,7 @@ func (e *Engine) TrimChanges(before int64) {
 		e.TrimSlot(slot, before)
 	}
 	if e.logs.keys.Load() == 0 {
-		e.logs.renews.Store(false)
+		e.logs.renews.Store(0)
 	}
 }
 

@@ -1,6 +1,9 @@
 package engine
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // changeSet holds the listed keys of one slot in about ChangeBytes each, half of what a map takes.
 // It is a table with open addressing and linear probing, of any length.
@@ -10,6 +13,8 @@ type changeSet struct {
 	// renewed has for each place the stamp of the key's last renewal, or 0. It is nil until the first,
 	// so it costs nothing where clients renew no TTL.
 	renewed []uint32
+	// lasts has the deadline of that renewal, in seconds, or 0. Only a slot that is too large for a walk has any.
+	lasts []uint32
 }
 
 // listedKey is the latest change of a key. Its times are stamps; at is 0 in a free place.
@@ -100,6 +105,7 @@ func (c *changeSet) rebuild(n int, mix uint64) {
 			to := c.place(k.fingerprint, mix)
 			c.places[to] = k
 			c.setRenewed(to, old.renewedAt(from))
+			c.setDeadline(to, old.deadlineAt(from))
 		}
 	}
 }
@@ -118,6 +124,27 @@ func (c *changeSet) setRenewed(place int, stamp uint32) {
 	}
 	if c.renewed != nil {
 		c.renewed[place] = stamp
+	}
+}
+
+// deadlineAt is Renewal.Deadline of a place, rounded up to a second; 0 if it was not kept.
+func (c *changeSet) deadlineAt(place int) int64 {
+	switch {
+	case c.lasts == nil:
+		return 0
+	case c.lasts[place] == math.MaxUint32:
+		return NoDeadline
+	}
+
+	return int64(c.lasts[place]) * 1000
+}
+
+func (c *changeSet) setDeadline(place int, deadline int64) {
+	if (c.lasts == nil) && (deadline != 0) {
+		c.lasts = make([]uint32, len(c.places))
+	}
+	if c.lasts != nil {
+		c.lasts[place] = uint32(min((deadline+999)/1000, math.MaxUint32))
 	}
 }
 

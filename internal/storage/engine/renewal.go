@@ -29,6 +29,9 @@ func lastsAsLong(deadline, before int64) bool {
 	return deadline == 0 || (before != 0 && deadline >= before)
 }
 
+// renewedUntil is Renewal.Deadline for that of an entry.
+func renewedUntil(deadline int64) int64 { return min(cmp.Or(deadline, NoDeadline), NoDeadline) }
+
 // Expiring says that this hold removes only what has expired, such as fields of a hash. Every copy of the entry has
 // those deadlines too, so its writes are no changes. It is not for a Span.
 func (t *Txn) Expiring() {
@@ -69,19 +72,34 @@ func (l *changeLog) listRenewal(i int, r Renewal) {
 		return
 	}
 
+	bytes := int64(renewalBytes)
+	if l.slots[i].keys > LargeSlot {
+		bytes *= 2
+	} else {
+		r.Deadline = 0
+	}
+
 	set := &l.listed[i]
 	if timeOf(set.renewedAt(place), r.At) <= r.At {
 		set.setRenewed(place, max(stampOf(r.At), 1))
+		set.setDeadline(place, r.Deadline)
 	}
-	if !l.e.logs.renews.Load() { // a store would move the word between processors
-		l.e.logs.renews.Store(true)
+	if l.e.logs.renews.Load() < bytes { // a store would move the word between processors
+		l.e.logs.renews.Store(bytes)
 	}
 }
 
 // FindRenewed fills in the deadlines of a slot's renewals. That takes a walk over the slot, since the log has only
 // fingerprints. An entry that an import may yet bring gets the earliest deadline that has not passed.
+//
+// A walk over millions of keys would stop a handover for seconds. So in a large slot the log keeps the deadlines. It does not
+// hear of evictions, and an evicted entry may then take another node's older one with it.
 func (e *Engine) FindRenewed(slot uint16, renewals []Renewal) {
 	if len(renewals) == 0 {
+		return
+	}
+	if e.SlotStats(slot).Keys > LargeSlot {
+		ageDeadlines(renewals, e.now())
 		return
 	}
 
@@ -96,7 +114,7 @@ func (e *Engine) FindRenewed(slot uint16, renewals []Renewal) {
 	note := func(s *shard, r record) bool {
 		fingerprint := s.fingerprint(r)
 		if other, renewed := deadlines[fingerprint]; renewed {
-			deadlines[fingerprint] = max(other, min(cmp.Or(s.deadline(r), NoDeadline), NoDeadline))
+			deadlines[fingerprint] = max(other, renewedUntil(s.deadline(r)))
 		}
 		return false
 	}
@@ -110,6 +128,18 @@ func (e *Engine) FindRenewed(slot uint16, renewals []Renewal) {
 			r.Deadline = 0
 		} else if r.Deadline == 0 && importing {
 			r.Deadline = now
+		}
+	}
+}
+
+// ageDeadlines is FindRenewed for the deadlines that the log has kept. It has none from when the slot was small.
+func ageDeadlines(renewals []Renewal, now int64) {
+	for i := range renewals {
+		r := &renewals[i]
+		if r.Deadline == 0 {
+			r.Deadline = now
+		} else if expired(r.Deadline, now) {
+			r.Deadline = 0
 		}
 	}
 }

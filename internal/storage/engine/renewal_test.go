@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -207,6 +208,42 @@ func TestFindRenewed(t *testing.T) {
 
 	e.OpenWindow(1, 10)
 	check(map[string]int64{"later": deadlines["later"], "expired": 0, "evicted": c.now()})
+}
+
+func TestLogOfALargeSlotKeepsTheDeadlinesOfRenewals(t *testing.T) {
+	e, c := logged(t)
+	renew := func(key string, deadline int64) {
+		mustSet(t, e, 1, []byte(key), nil, c.in(10))
+		tx := e.LockAny(1)
+		tx.SetDeadline([]byte(key), deadline)
+		tx.Unlock()
+	}
+
+	renew("early", c.in(60_000))
+	for i := range LargeSlot {
+		mustSet(t, e, 1, []byte(strconv.Itoa(i)), nil, 0)
+	}
+	later := c.in(60_000)
+	renew("later", later)
+	renew("lasting", 0)
+	renew("expired", c.in(20))
+
+	// Further keys make the list grow, and a handover takes it out and puts it back.
+	for i := range LargeSlot {
+		mustSet(t, e, 1, []byte("more"+strconv.Itoa(i)), nil, 0)
+	}
+	e.AddChanges(1, e.Changes(1, true))
+	c.add(2000)
+
+	renewals := e.Changes(1, false).Renewals
+	e.FindRenewed(1, renewals)
+
+	// A walk would have found the true deadline of the first.
+	for key, deadline := range map[string]int64{"early": c.now(), "later": (later + 999) / 1000 * 1000, "lasting": NoDeadline, "expired": 0} {
+		if !slices.Contains(renewals, Renewal{Fingerprint([]byte(key)), c.in(-2000), deadline}) {
+			t.Errorf("%s: want %d in %+v", key, deadline, renewals)
+		}
+	}
 }
 
 func TestDivideLogWithinOneMillisecond(t *testing.T) {

@@ -3,11 +3,20 @@ package engine
 // A process can be stopped between any two instructions, and wake when another node has long served its slots. A
 // write that was under way is then stored late, and must not pass for newer than what clients have done meanwhile.
 // So the change log dates its value by the last moment at which the process was known to run. As a change, which
-// outdates the entries of other nodes, it keeps the true time.
+// outdates the entries of other nodes, it keeps the true time. And it is listed, although nobody has had the time to ask
+// for that. Unlisted, it would put the whole slot of the stand-in in doubt.
 
-// DateWrites takes the function that tells from when a write may be that is stored now. It runs under a shard lock,
-// and only while keys are listed. Call DateWrites before any slot is served.
+// briefPause is a time between two changes of a slot, in ms, that no standstill fits into.
+const briefPause = 1000
+
+// DateWrites takes the function that tells from when a write may be that is stored now. It runs under a shard lock.
+// Call DateWrites before any slot is served.
 func (e *Engine) DateWrites(date func(now int64) int64) { e.logs.date = date }
+
+// followsStandstill tells whether a change of slot i of the shard was let in before a standstill. A busy slot need not ask.
+func (l *changeLog) followsStandstill(i int, now int64) bool {
+	return (now-l.unlisted[i] >= briefPause) && (l.e.logs.date != nil) && (l.e.logs.date(now) < now)
+}
 
 // AwaitHolds returns when every hold has ended that began before the call.
 func (e *Engine) AwaitHolds() {

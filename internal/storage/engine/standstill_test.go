@@ -42,3 +42,26 @@ func TestLateWriteCountedAsWrittenAfterTheStandstill(t *testing.T) {
 		})
 	}
 }
+
+func TestWriteThatAStandstillHasDelayedIsListed(t *testing.T) {
+	e, c := logged(t)
+	e.ListChanges(false)
+	awake := c.now()
+	e.DateWrites(func(int64) int64 { return awake })
+	mustSet(t, e, 1, []byte("in time"), nil, 0)
+
+	c.add(9000)
+	mustSet(t, e, 1, []byte("late"), nil, 0)
+	mustSet(t, e, 1, []byte("late too"), nil, 0)
+
+	if log := e.Changes(1, false); (len(log.Keys) != 2) || (log.Unlisted > awake+clockLag) {
+		t.Errorf("after a standstill from %d the log is %+v", awake, log)
+	}
+
+	awake = c.now()
+	mustSet(t, e, 1, []byte("in time again"), nil, 0)
+
+	if log := e.Changes(1, false); (len(log.Keys) != 2) || (log.Unlisted != awake) {
+		t.Errorf("awake at %d, the log is %+v", awake, log)
+	}
+}
