@@ -82,3 +82,23 @@ func TestSecondCopiesAreTakenOnlyWithoutTheFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestHeirKeepsItsCopiesIfAnotherHolderHearsOfTheDeathFirst(t *testing.T) {
+	b, slots, now := copied(t)
+	all := []Range{{First: 0, Last: 0}}
+	owner := reconcile.Term{Process: Peer{nodeID(1), 1}.Process()}
+	second := reconcile.Copies(owner, now.UnixMilli()).HeldBy(reconcile.Term{Process: Peer{nodeID(2), 1}.Process()})
+
+	// The owner drains, and falls silent. The second holder gives it up, and exports what it has.
+	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
+	ask := b.pending[nodeID(2)].Ask
+	inventory := &reconcile.Inventory{Roster: b.roster, Parts: []reconcile.Part{{Branch: reconcile.Branch{History: second, Entries: 7}}}}
+	b.Answered(ask, Answer{Agreed: true, Inventory: inventory, Exports: []ExportedSlots{{ask.ID, all}}, Seconds: all})
+
+	b.Adopt(targets([]int{0, 2}, []int{0}))
+	agreeAll(b, nil)
+
+	if (slots.content[0] != 7) || (b.counts.TakenOver != 1) {
+		t.Errorf("the slot has %d entries, and %d slots were taken over", slots.content[0], b.counts.TakenOver)
+	}
+}

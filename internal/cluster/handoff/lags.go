@@ -43,9 +43,10 @@ func wasAway(b *Barrier) bool {
 }
 
 // attachLags gives them to the exported branches of some slots, if copies may have taken their place. That includes
-// branches from before the absence, whose agreement may never have arrived.
+// branches from before the absence, whose agreement may never have arrived. A node that was cut off as its slots
+// were to move agrees to the first Ask that reaches it again, and that can come before its Recheck.
 func (b *Barrier) attachLags(asked []Range) {
-	if !wasAway(b) {
+	if !wasAway(b) && !b.holders.suspectedLately(b.now()) {
 		return
 	}
 

@@ -132,7 +132,8 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 		r.rec.Members(t.owners())
 	}
 	r.rec.Suspect(suspects || t.anyLeaves())
-	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
+	r.b.seeking = r.rec.Seeking()
+	r.b.holders.suspect(suspects, r.b.now())
 	asks := r.b.Adopt(t)
 	if r.o.Unsharded && t.leaves(r.o.Self.ID) && r.b.lost.Has(0) && !suspects && !wasAway(r.b) {
 		r.rec.Lighten()
@@ -238,6 +239,7 @@ func (r *Runner) Recheck(stood time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.closed {
+		r.rec.Recheck()
 		r.start(r.b.Recheck(stood))
 		r.changed.Notify()
 	}

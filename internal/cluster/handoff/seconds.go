@@ -41,6 +41,15 @@ func (b *Barrier) chooseCopies(slot uint16, parts []reported) []reported {
 	})
 }
 
+// hasBetterCopies tells whether this node has the first copies of a slot, and members have exported only their own. They
+// have heard of the owner's death a moment sooner. A merge before that news would drop the copies here, and fetch theirs.
+func hasBetterCopies(b *Barrier, slot uint16, parts []reported) bool {
+	_, here := b.copies.Of(slot)
+	isMore := func(r reported) bool { return !isUnserved(&r.Branch) }
+
+	return here && !b.copies.Second(slot) && !slices.ContainsFunc(parts, isMore)
+}
+
 func largestSecond(parts []reported) (from Export) {
 	most := int64(0)
 	for _, r := range parts {

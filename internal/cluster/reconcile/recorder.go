@@ -180,6 +180,10 @@ func (r *Recorder) Suspect(on bool) {
 	r.suspect = on
 }
 
+// Recheck has changes listed when the node may have been replaced. After a standstill it suspects nobody, and
+// serves again if the members are slow to answer.
+func (r *Recorder) Recheck() { r.begin(r.log.Now()) }
+
 // Doubt has changes listed before a slot with entries in doubt is served: fading spares only the writes
 // that it knows. Tick says when that ends.
 func (r *Recorder) Doubt() {

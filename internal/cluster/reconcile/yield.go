@@ -146,6 +146,8 @@ func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 
 	if original, u := b.unfinishedOriginal(g, branches); u != nil {
 		f.keepUnfetched(original, u, only)
+	} else if original := b.soleOriginal(g, branches); exact && (original != nil) {
+		f.keepEqual(b, original, only)
 	} else {
 		f.Only = only
 	}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"sync"
@@ -217,15 +218,22 @@ func (m *missedChanges) addQueue(t *target) {
 	}
 }
 
-// addLags appends what is known of some slots to their lags, which then lack only their Owner.
+// addLags appends what is known of some slots to their lags, which then lack only their Owner. An inventory takes
+// just a few for each slot, so the copies that have ended last come first: the others are of earlier processes.
 func (m *missedChanges) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	for h, missed := range m.ended {
+	var chosen []holding
+	for h := range m.ended {
 		if slots.Has(h.slot) {
-			lags[h.slot] = append(lags[h.slot], reconcile.Lag{Holder: h.process, Missed: missed.clone()})
+			chosen = append(chosen, h)
 		}
+	}
+	slices.SortFunc(chosen, func(x, y holding) int { return cmp.Compare(m.ended[y].at, m.ended[x].at) })
+
+	for _, h := range chosen {
+		lags[h.slot] = append(lags[h.slot], reconcile.Lag{Holder: h.process, Missed: m.ended[h].clone()})
 	}
 }
 

@@ -180,3 +180,20 @@ func TestEarlierRestartsLeftNoRoomForWhatCopiesHadMissed(t *testing.T) {
 		now += time.Minute.Milliseconds()
 	}
 }
+
+func TestLagOfTheLatestHolderFitsIntoAnInventory(t *testing.T) {
+	var m missedChanges
+	var latest uint64
+	for boot := range int64(100) {
+		holder := &target{peer: handoff.Peer{ID: nodeID(0), Boot: uint64(boot)}}
+		m.end(holder, 0, copyFull, boot, boot)
+		latest = holder.peer.Process()
+	}
+
+	lags := map[uint16][]reconcile.Lag{}
+	m.addLags(lags, new(handoff.SetOf([]handoff.Range{{First: 0, Last: 0}})))
+
+	if sent := (reconcile.Branch{}).WithLags(lags[0]).Lags; sent[0].Holder != latest {
+		t.Errorf("the inventory has %+v; want %d first", sent, latest)
+	}
+}
