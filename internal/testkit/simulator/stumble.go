@@ -31,6 +31,7 @@ const (
 type stumbling struct {
 	absence
 	mover *machine
+	lent  []*session // that the mover had when it began to stop for a restart
 }
 
 func (w *world) stumble(a Act) bool {
@@ -151,6 +152,7 @@ func (x *stumbling) beginMove() {
 	case x.options["in"] == inRemoval:
 		w.drain(mover)
 	case x.options["in"] == inDrain:
+		x.lent = x.sessionsOf(x.mover)
 		w.limitDrains(w.duration(x.options["drain-timeout"], 0))
 		w.term(mover)
 		w.limitDrains(0)
@@ -195,6 +197,9 @@ func (x *stumbling) fall() {
 	}
 	if len(victims) > 0 && by != byKill && x.options["revoke"] != "" {
 		x.revokeUnheard(victims[0], lasts)
+	}
+	if (len(victims) > 0) && (x.victim != x.mover) {
+		x.exposeLent(victims[0])
 	}
 
 	switch by {
