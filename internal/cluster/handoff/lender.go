@@ -62,7 +62,9 @@ func (b *Barrier) expireLoans() {
 // Without the taker's changes the file's entries would be withheld, and would hide the taker's copies.
 // The same holds for what clients have written just after the takeover, since times get blurred on their way here.
 func (b *Barrier) dropStrandedLoan(slot uint16, parts []reported, local int) {
-	replaces := func(p reported) bool { return !p.Stored && p.Entries > 0 && (p.HasCopies() || p.WroteAroundGap()) }
+	replaces := func(p reported) bool {
+		return !p.Stored && (p.Entries > 0) && (p.HasCopies() || p.HadCopies() || p.WroteAroundGap())
+	}
 
 	for i, file := range parts {
 		if !file.Stored || len(file.Given) == 0 {

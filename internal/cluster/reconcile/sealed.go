@@ -33,3 +33,8 @@ func (h History) Sealed(process uint64, born int64) (History, bool) {
 	h.Born, h.Gaps, h.After = min(h.Born, born), []Gap{g.cleared()}, nil
 	return h, true
 }
+
+// HadCopies tells whether the branch began as copies that have become ordinary entries, as by a seal.
+func (h *History) HadCopies() bool {
+	return slices.ContainsFunc(h.Gaps, func(g Gap) bool { return !g.Copied && (g.Heard != 0) && (h.Born < g.At) })
+}

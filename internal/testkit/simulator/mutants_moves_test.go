@@ -306,4 +306,12 @@ var moveMutants = []mutant{
 		pkg:   "../node/replacement",
 		test:  "TestOneOfTwoCanBeIsolatedWhileAThirdRestarts",
 	},
+	{
+		name:    "an old loan hides sealed copies",
+		file:    "handoff/lender.go",
+		right:   " || p.HadCopies()",
+		wrong:   "",
+		script:  "lenders-return-before-a-saved-heir",
+		finding: "lost",
+	},
 }
