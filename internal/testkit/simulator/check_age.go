@@ -43,6 +43,9 @@ func (w *world) checkReplaced(k *key, v *change, changes []*change, read *call) 
 		if why == noExcuse && v.by.trial && read.by.machine.site.wasApart(oldFromTrial.reach(read), read.from) {
 			why = oldFromTrial
 		}
+		if (why == noExcuse) && w.keep && c.isUnsentAndRenewed(k) {
+			why = oldRenewedUnsent
+		}
 		if why == noExcuse && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
 			why = oldBackdated
 		}
@@ -95,6 +98,12 @@ func (w *world) excuseAge(c *change, read *call) excuse {
 	}
 	if why := w.excuseExit(c, read); why != noExcuse {
 		return why
+	}
+	if c.lostAtMeeting {
+		return oldLostAtMeeting
+	}
+	if c.isUnsent() {
+		return oldSavedBehind
 	}
 	return w.excuseReturn(c)
 }

@@ -49,6 +49,9 @@ const (
 	oldFromTrial
 	oldBackdated
 	oldClockChanged
+	oldLostAtMeeting
+	oldSavedBehind
+	oldRenewedUnsent
 
 	oldNoLink
 	oldUntoldCrash
@@ -69,14 +72,16 @@ type terms struct {
 
 // The sections of the manual that excuses rest on.
 const (
-	promises    = "docs/reference/failures.md#what-you-can-rely-on"
-	caveats     = "docs/reference/failures.md#what-you-cannot-rely-on"
-	returns     = "docs/reference/failures.md#restarts-freezes-and-partitions"
-	verifying   = "docs/reference/failures.md#verifying-a-warm-file"
-	oldValues   = "docs/reference/failures.md#when-a-value-can-be-stale"
-	crashCopies = "docs/reference/failures.md#replicas-after-a-crash"
-	logLimits   = "docs/reference/failures.md#limits-of-the-change-log"
-	twins       = "docs/reference/links.md#guarantees"
+	promises     = "docs/reference/failures.md#what-you-can-rely-on"
+	caveats      = "docs/reference/failures.md#what-you-cannot-rely-on"
+	returns      = "docs/reference/failures.md#restarts-freezes-and-partitions"
+	verifying    = "docs/reference/failures.md#verifying-a-warm-file"
+	oldValues    = "docs/reference/failures.md#when-a-value-can-be-stale"
+	crashCopies  = "docs/reference/failures.md#replicas-after-a-crash"
+	savedCopies  = "docs/reference/failures.md#replicas-after-a-save"
+	untoldCopies = "docs/internals/failure-cases.md#replicas-after-a-crash"
+	logLimits    = "docs/reference/failures.md#limits-of-the-change-log"
+	twins        = "docs/reference/links.md#guarantees"
 )
 
 // excuses is every reason for which the checker accepts that a value is gone or old.
@@ -122,6 +127,10 @@ var excuses = [...]terms{
 	oldFromTrial:    {"a tried machine served without its cluster", oneValue, afterTenMinutes, returns},
 	oldBackdated:    {"a node restarted in a split with its clock set ahead", changesInSplit, untilWritten, oldValues},
 	oldClockChanged: {"a TTL ran by a wall clock that was changed", expiring, untilWritten, promises},
+
+	oldLostAtMeeting: {"a node crashed just as the sides of a split met", changesInItsSlots, untilWritten, oldValues},
+	oldSavedBehind:   {"a node saved while a job and a lag held its copies up, and is not back", changesBehindJob, withCause, savedCopies},
+	oldRenewedUnsent: {"that node had just started, and the copy was renewed under keep", changesBehindJob, untilWritten, untoldCopies},
 
 	oldNoLink:      {"it was changed while there was no link", changesAcrossLink, untilWritten, twins},
 	oldUntoldCrash: {"it was changed just before a crash", changesAcrossLink, untilWritten, twins},
@@ -214,6 +223,8 @@ var (
 	earlierChanges    = scope{text: "uncopied changes if a site with replicas was at rest, otherwise all earlier ones"}
 	missedByEdit      = scope{text: "changes of that key that its owner made before it was replaced"}
 	changesInSplit    = scope{text: "changes in the split, or not copied before it"}
+	changesInItsSlots = scope{text: "changes that its side made to its slots in that split"}
+	changesBehindJob  = scope{text: "changes on that node since its last job"}
 	changesAcrossLink = scope{text: "changes that the link had to carry"}
 )
 

@@ -3,6 +3,7 @@ package simulator
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -28,6 +29,7 @@ func (w *world) job(a Act) bool {
 
 	keys := w.number(a.Words[1], 0)
 	w.mu.Lock()
+	entry.lastJob = time.Now()
 	w.noteBurst(entry, keys)
 	w.mu.Unlock()
 

@@ -68,6 +68,9 @@ type process struct {
 	ended    time.Time
 	diskFull bool
 	standing
+
+	lastJob     time.Time
+	savedBehind bool // see noteSave
 }
 
 func (p *process) String() string { return p.host }
@@ -208,6 +211,9 @@ func (w *world) endInOrder(p *process, how string) {
 		return
 	}
 	p.ending, p.told = how, time.Now()
+	if how == endSave {
+		p.noteSave()
+	}
 	w.noteMove(p)
 	started := p.started
 	limit := cmp.Or(w.drainLimit, setting.DefaultDrainLimit)

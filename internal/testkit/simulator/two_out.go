@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/ring"
-	"github.com/ringcache/ringcache/stats"
 )
 
 // A node that stops for a restart is out from its handover on: it lends its entries, and hears of no change to them.
@@ -25,14 +24,12 @@ func (x *stumbling) sessionsOf(m *machine) []*session {
 // exposeLent marks the sessions that a stopping node has given up for a taker, which is about to fail without their replicas.
 func (x *stumbling) exposeLent(taker *process) {
 	kept := x.sessionsOf(x.mover)
-	incomplete := func(t stats.Target) bool { return t.Complete < t.Slots }
-	copying := slices.ContainsFunc(taker.node.Introspect().Stats().Replication.Targets, incomplete)
 
 	x.w.mu.Lock()
 	defer x.w.mu.Unlock()
 
 	// A drain has steps, and the taker's figures do not yet show the slots of the latest.
-	if !copying && (x.mover.process == nil) {
+	if (x.mover.process == nil) && !x.mover.site.awaitsReplicas() {
 		return
 	}
 
