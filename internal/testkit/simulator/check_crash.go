@@ -183,7 +183,7 @@ func (w *world) noteCrash(p *process) {
 	s.crashes = append(s.crashes, time.Now())
 	w.forfeit(p, lostUncopied)
 	w.noteOrphans(p)
-	w.noteCrashAtMeeting(p)
+	w.noteLossAtMeeting(p)
 
 	w.values(s, func(k *key, v *change) {
 		v.copies = max(v.copies-1, 0)

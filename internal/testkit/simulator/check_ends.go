@@ -2,7 +2,7 @@ package simulator
 
 import "slices"
 
-// Two ends of a process after which the manual allows old values. Both take a second fault.
+// The ends of a process after which the manual allows old values, although there is no split any more.
 
 // noteSave follows the order to save. A lag alone is no excuse: the node waits for its copies. But it
 // gives up on the backlog of a job. w.mu is held.
@@ -31,9 +31,9 @@ func (c *change) isUnsentAndRenewed(k *key) bool {
 	return slices.ContainsFunc(k.renewals, func(r *change) bool { return (r.by != p) && r.to.After(p.told) })
 }
 
-// noteCrashAtMeeting marks the changes that a crash takes with it when the network is back, but the sides of a split have
+// noteLossAtMeeting marks the changes that a process takes with it when the network is back, but the sides of a split have
 // not merged yet. The other side's entries then pass for their successors. w.mu is held.
-func (w *world) noteCrashAtMeeting(p *process) {
+func (w *world) noteLossAtMeeting(p *process) {
 	s := p.machine.site
 	if s.split || s.reconciled || (len(s.splits) == 0) {
 		return
@@ -46,6 +46,20 @@ func (w *world) noteCrashAtMeeting(p *process) {
 			if apart && p.knows(c) && p.node.Serving(k.slot) {
 				c.lostAtMeeting = true
 			}
+		}
+	}
+}
+
+// noteLoneStop is for a process without a directory that has started alone, and stops at once. It hands nothing
+// over, even if its cluster finds it in that moment. w.mu is held.
+func (w *world) noteLoneStop(p *process) {
+	if p.handedOver || (p.told.Sub(p.born) > observeEvery) {
+		return
+	}
+
+	for _, k := range w.keys {
+		for _, c := range k.changes {
+			c.lostAtMeeting = c.lostAtMeeting || (c.by == p)
 		}
 	}
 }

@@ -89,6 +89,7 @@ func (w *world) noteClose(p *process) {
 		w.forfeit(p, lostUnsaved)
 	case p.dir == "" && (!p.handedOver || p.stray):
 		w.forfeit(p, lostUnsaved)
+		w.noteLoneStop(p)
 	case p.dir != "":
 		w.values(s, func(k *key, v *change) {
 			if holds(p, k, v) && !s.served(k, v, p) {

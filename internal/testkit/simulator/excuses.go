@@ -128,7 +128,7 @@ var excuses = [...]terms{
 	oldBackdated:    {"a node restarted in a split with its clock set ahead", changesInSplit, untilWritten, oldValues},
 	oldClockChanged: {"a TTL ran by a wall clock that was changed", expiring, untilWritten, promises},
 
-	oldLostAtMeeting: {"a node crashed just as the sides of a split met", changesInItsSlots, untilWritten, oldValues},
+	oldLostAtMeeting: {"a node crashed, or stopped without saving, just as the sides of a split met", changesInItsSlots, untilWritten, oldValues},
 	oldSavedBehind:   {"a node saved while a job and a lag held its copies up, and is not back", changesBehindJob, withCause, savedCopies},
 	oldRenewedUnsent: {"that node had just started, and the copy was renewed under keep", changesBehindJob, untilWritten, untoldCopies},
 
@@ -223,7 +223,7 @@ var (
 	earlierChanges    = scope{text: "uncopied changes if a site with replicas was at rest, otherwise all earlier ones"}
 	missedByEdit      = scope{text: "changes of that key that its owner made before it was replaced"}
 	changesInSplit    = scope{text: "changes in the split, or not copied before it"}
-	changesInItsSlots = scope{text: "changes that its side made to its slots in that split"}
+	changesInItsSlots = scope{text: "changes in that split that it made, or that are in its slots"}
 	changesBehindJob  = scope{text: "changes on that node since its last job"}
 	changesAcrossLink = scope{text: "changes that the link had to carry"}
 )

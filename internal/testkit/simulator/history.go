@@ -91,7 +91,7 @@ type change struct {
 	untimed bool      // it has been in a warm file while the wall clock was changed
 	// backdated is the beginning of the split in which it was made, if its node has then restarted with its clock set ahead.
 	backdated time.Time
-	// lostAtMeeting is set by noteCrashAtMeeting.
+	// lostAtMeeting is set in check_ends.go.
 	lostAtMeeting bool
 }
 
