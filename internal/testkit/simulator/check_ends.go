@@ -50,10 +50,10 @@ func (w *world) noteLossAtMeeting(p *process) {
 	}
 }
 
-// noteLoneStop is for a process without a directory that has started alone, and stops at once. It hands nothing
+// noteLoneStop is for a process without a directory that is alone when it is told to stop. It hands nothing
 // over, even if its cluster finds it in that moment. w.mu is held.
 func (w *world) noteLoneStop(p *process) {
-	if p.handedOver || (p.told.Sub(p.born) > observeEvery) {
+	if (p.dir != "") || !p.toldAlone {
 		return
 	}
 

@@ -82,6 +82,7 @@ func (w *world) noteClose(p *process) {
 	p.peers = slices.DeleteFunc(s.running(), func(q *process) bool { return !p.sees(q) })
 	taker := func(q *process) bool { return p.sees(q) && q.met[p] }
 	p.handedOver = (p.ending == endTerm || p.ending == endDrain) && slices.ContainsFunc(s.serving(), taker)
+	w.noteLoneStop(p)
 	switch {
 	case p.ending == endCrash:
 		w.noteCrash(p)
@@ -89,7 +90,6 @@ func (w *world) noteClose(p *process) {
 		w.forfeit(p, lostUnsaved)
 	case p.dir == "" && (!p.handedOver || p.stray):
 		w.forfeit(p, lostUnsaved)
-		w.noteLoneStop(p)
 	case p.dir != "":
 		w.values(s, func(k *key, v *change) {
 			if holds(p, k, v) && !s.served(k, v, p) {

@@ -71,6 +71,7 @@ type process struct {
 
 	lastJob     time.Time
 	savedBehind bool // see noteSave
+	toldAlone   bool // see noteLoneStop
 }
 
 func (p *process) String() string { return p.host }
@@ -211,6 +212,7 @@ func (w *world) endInOrder(p *process, how string) {
 		return
 	}
 	p.ending, p.told = how, time.Now()
+	p.toldAlone = p.started && (p.node.View().Len() == 1)
 	if how == endSave {
 		p.noteSave()
 	}
