@@ -224,7 +224,7 @@ func (e *Engine) DropSlot(slot uint16) int { return e.DropSlotFor(slot, 0) }
 func (e *Engine) DropSlotFor(slot uint16, cause Cause) (dropped int) {
 	slot &= Slots - 1
 	e.Disinherit(slot)
-	e.walkToRemove(slot, 0, scanEnd, nil, func(s *shard, some []found) {
+	walkToRemove(e, slot, 0, scanEnd, nil, func(s *shard, some []found) {
 		s.closeWindow(e.place(slot))
 		now := e.now()
 		for _, f := range some {
@@ -270,7 +270,7 @@ func (e *Engine) RemoveOlder(slot uint16, cause Cause, since int64, from, to flo
 func (e *Engine) removeIn(slot uint16, cause Cause, at, end uint64, by origin, gone func(*shard, record) bool) (removed int) {
 	slot &= Slots - 1
 	e.Disinherit(slot)
-	e.walkToRemove(slot, at, end, gone, func(s *shard, some []found) {
+	walkToRemove(e, slot, at, end, gone, func(s *shard, some []found) {
 		for _, f := range some {
 			s.invalidate(by, slot, f, cause)
 		}

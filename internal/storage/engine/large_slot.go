@@ -7,7 +7,7 @@ package engine
 const LargeSlot = 1 << 16
 
 // walkToRemove is slotInHolds for an fn that moves no record. match may be asked twice about one that stays.
-func (e *Engine) walkToRemove(slot uint16, from, end uint64, match func(*shard, record) bool, fn func(*shard, []found)) {
+func walkToRemove(e *Engine, slot uint16, from, end uint64, match func(*shard, record) bool, fn func(*shard, []found)) {
 	if whole := (from == 0) && (end == scanEnd); !whole || e.Serving(slot) || (e.SlotStats(slot).Keys <= LargeSlot) {
 		e.slotInHolds(slot, from, end, match, fn)
 		return
