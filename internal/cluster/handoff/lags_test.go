@@ -46,17 +46,18 @@ func TestFirstAgreementAfterACutSaysWhatTheCopiesLack(t *testing.T) {
 
 func TestNodeThatMayHaveBeenReplacedListsItsChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, 2)
+		g := newGroup(t, 3)
 		defer g.close()
 
-		view := targets([]int{0, 1}, make([]int, MaxSlots))
+		view := targets([]int{0, 1, 2}, make([]int, MaxSlots))
+		g.adopt(2, view)
 		g.adopt(1, view)
 		g.adopt(0, view)
-		pass(time.Second)
+		pass(2 * time.Minute)
 
+		// One member confirms the standstill, which ends the doubt. The other may have served in the node's place.
 		e := g.engines[0]
-		e.ListChanges(false)
-		g.setCut(0, 1, true)
+		g.setCut(0, 2, true)
 		g.runners[0].Recheck(9 * time.Second)
 		pass(3 * time.Second)
 

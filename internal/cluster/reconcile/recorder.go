@@ -181,7 +181,7 @@ func (r *Recorder) Suspect(on bool) {
 }
 
 // Recheck has changes listed when the node may have been replaced. After a standstill it suspects nobody, and
-// serves again if the members are slow to answer.
+// the first agreement ends its doubt, although a member that is slow to answer may have served in its place.
 func (r *Recorder) Recheck() { r.begin(r.log.Now()) }
 
 // Doubt has changes listed before a slot with entries in doubt is served: fading spares only the writes
