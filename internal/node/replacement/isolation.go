@@ -120,7 +120,8 @@ func (g *Gate) endIsolation() {
 // Probed is called before a member's probe is answered. In an isolation it calls first, and then waits briefly for the check or the recheck.
 func (g *Gate) Probed(ctx context.Context, by topology.NodeID, first func()) {
 	i := &g.isolation
-	if g.secluded() { // no command reaches its entries
+	if g.secluded() { // no command reaches its entries, as long as the check does not give up on this member
+		i.prober.CompareAndSwap(nil, &by)
 		return
 	}
 
@@ -143,6 +144,14 @@ func (g *Gate) Probed(ctx context.Context, by topology.NodeID, first func()) {
 // wasProbedBy tells whether a member is known to reach this node in its isolation.
 func (i *isolation) wasProbedBy(id topology.NodeID) bool {
 	prober := i.prober.Load()
+	stage := i.stage.Load()
 
-	return (i.stage.Load() == probed) && (prober != nil) && (*prober == id)
+	return ((stage == cutOff) || (stage == probed)) && (prober != nil) && (*prober == id)
+}
+
+// forgetIdleProbe follows a second cut. A probe from the seclusion before it says nothing of the next check.
+func (i *isolation) forgetIdleProbe() {
+	if i.stage.Load() == cutOff {
+		i.prober.Store(nil)
+	}
 }

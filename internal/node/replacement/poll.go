@@ -164,17 +164,26 @@ func (w *Watch) askUnlessSilent(ctx context.Context, m topology.Member, since ti
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	wait := CheckWait
-	if w.gate.isolation.wasProbedBy(m.ID) {
-		wait = rejoinLimit
-	}
-
-	limit := time.AfterFunc(wait, func() {
+	giveUp := func() {
 		if w.gate.Silent() || !w.seesAlive(m.ID) {
 			cancel()
 		}
+	}
+
+	// The probe may come while the question is under way.
+	soon := time.AfterFunc(CheckWait, func() {
+		if !w.gate.isolation.wasProbedBy(m.ID) {
+			giveUp()
+		}
 	})
-	defer limit.Stop()
+	defer soon.Stop()
+
+	late := time.AfterFunc(rejoinLimit, func() {
+		if w.gate.isolation.wasProbedBy(m.ID) {
+			giveUp()
+		}
+	})
+	defer late.Stop()
 
 	return w.askAfterCut(ctx, m, since)
 }

@@ -147,6 +147,7 @@ func (g *Gate) runChecks(ctx context.Context, check func(silent, isolated time.D
 		case rejoined:
 			g.endIsolation()
 		case lostAgain:
+			g.isolation.forgetIdleProbe()
 			next = due
 		}
 

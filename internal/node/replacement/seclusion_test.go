@@ -144,3 +144,21 @@ func TestAdmissionAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", allocations)
 	}
 }
+
+func TestMemberThatHasProbedASecludedNodeIsWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t, findNobody)
+		pass(2 * defaultHoldDown)
+		if !w.secluded() {
+			t.Fatal("the node is not secluded")
+		}
+
+		// It takes the node back after this probe, and sends clients to it.
+		prober := topology.NodeID{1}
+		w.Probed(t.Context(), prober, func() {})
+
+		if !w.isolation.wasProbedBy(prober) || w.isolation.wasProbedBy(topology.NodeID{2}) {
+			t.Error("the check would not give just the prober more time")
+		}
+	})
+}

@@ -314,4 +314,12 @@ var moveMutants = []mutant{
 		script:  "lenders-return-before-a-saved-heir",
 		finding: "lost",
 	},
+	{
+		name:  "a secluded node forgets who has probed it",
+		file:  "../node/replacement/isolation.go",
+		right: "i.prober.CompareAndSwap(nil, &by)",
+		wrong: "",
+		pkg:   "../node/replacement",
+		test:  "TestMemberThatHasProbedASecludedNodeIsWaitedFor",
+	},
 }
