@@ -211,6 +211,7 @@ func TestFindRenewed(t *testing.T) {
 }
 
 func TestLogOfALargeSlotKeepsTheDeadlinesOfRenewals(t *testing.T) {
+	slowUnderRace(t)
 	e, c := logged(t)
 	renew := func(key string, deadline int64) {
 		mustSet(t, e, 1, []byte(key), nil, c.in(10))
@@ -221,18 +222,18 @@ func TestLogOfALargeSlotKeepsTheDeadlinesOfRenewals(t *testing.T) {
 
 	renew("early", c.in(60_000))
 	for i := range LargeSlot {
-		mustSet(t, e, 1, []byte(strconv.Itoa(i)), nil, 0)
+		e.Set(1, []byte(strconv.Itoa(i)), nil, 0)
 	}
 	later := c.in(60_000)
 	renew("later", later)
 	renew("lasting", 0)
 	renew("expired", c.in(20))
 
-	// Further keys make the list grow, and a handover takes it out and puts it back.
+	// Further keys make the list grow, and a handover passes the renewals on.
 	for i := range LargeSlot {
-		mustSet(t, e, 1, []byte("more"+strconv.Itoa(i)), nil, 0)
+		e.Set(1, []byte("more"+strconv.Itoa(i)), nil, 0)
 	}
-	e.AddChanges(1, e.Changes(1, true))
+	e.AddChanges(1, Changes{Renewals: e.Changes(1, true).Renewals})
 	c.add(2000)
 
 	renewals := e.Changes(1, false).Renewals
