@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 
@@ -143,8 +142,7 @@ type changeLog struct {
 	latest   flushJoin   // that a slot has got, for the next to share
 	purges   [][]Purge   // nil until the first
 	listed   []changeSet
-	mix      uint64 // see changeSet.place
-	shedding bool   // lists have given way to those of lent slots: changes_loan.go
+	shedding bool // lists have given way to those of lent slots: changes_loan.go
 
 	e     *Engine
 	slots []slotState
@@ -154,7 +152,7 @@ type changeLog struct {
 func (e *Engine) TrackChanges() {
 	for s := range e.eachShard {
 		n := len(s.slots)
-		s.log = changeLog{e: e, slots: s.slots, unlisted: make([]int64, n), flushed: make([]int64, n), listed: make([]changeSet, n), mix: rand.Uint64() | 1}
+		s.log = changeLog{e: e, slots: s.slots, unlisted: make([]int64, n), flushed: make([]int64, n), listed: make([]changeSet, n)}
 	}
 }
 
@@ -259,7 +257,7 @@ func (l *changeLog) list(i int, c Change) {
 func (l *changeLog) placeFor(i int, fingerprint uint32, at int64) (place int, listed bool) {
 	set := &l.listed[i]
 	if set.n > 0 {
-		if place := set.place(fingerprint, l.mix); set.places[place].at != 0 {
+		if place := set.place(fingerprint); set.places[place].at != 0 {
 			return place, true
 		}
 	}
@@ -270,7 +268,7 @@ func (l *changeLog) placeFor(i int, fingerprint uint32, at int64) (place int, li
 	}
 	l.e.logs.keys.Add(1)
 
-	return set.add(listedKey{fingerprint: fingerprint, at: onlyRenewed}, l.mix), true
+	return set.add(listedKey{fingerprint: fingerprint, at: onlyRenewed}), true
 }
 
 // lastChange returns what the log knows of a key in slot i of the shard; zero if nothing.
@@ -278,7 +276,7 @@ func (l *changeLog) lastChange(i int, fingerprint uint32, now int64) Change {
 	if l.listed == nil {
 		return Change{}
 	}
-	return l.listed[i].get(fingerprint, l.mix).change(now)
+	return l.listed[i].get(fingerprint).change(now)
 }
 
 // logDBFlushes adds to the flushes of slot i of the shard.
@@ -420,6 +418,6 @@ func (l *changeLog) trim(i int, before int64) {
 	if left == 0 {
 		*set = changeSet{}
 	} else if left < set.n {
-		set.rebuild(left, l.mix)
+		set.rebuild(left)
 	}
 }

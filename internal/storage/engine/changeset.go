@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"cmp"
 	"math"
+	"math/rand/v2"
 	"slices"
 )
 
@@ -10,6 +12,9 @@ import (
 type changeSet struct {
 	places []listedKey
 	n      int
+	// mix scatters the fingerprints, which are the same everywhere. Each set draws its own odd number:
+	// keys that came in the order of another set's places would pile up at the start of this one as it grows.
+	mix uint64
 	// renewed has for each place the stamp of the key's last renewal, or 0. It is nil until the first,
 	// so it costs nothing where clients renew no TTL.
 	renewed []uint32
@@ -62,9 +67,8 @@ func (k listedKey) change(now int64) Change {
 }
 
 // place returns where a fingerprint is, or the free place where it belongs. The set must have places.
-// Fingerprints are the same everywhere, so they are scattered by mix, an odd number of this process.
-func (c *changeSet) place(fingerprint uint32, mix uint64) int {
-	i := int(uint64(fingerprint) * mix >> 32 * uint64(len(c.places)) >> 32)
+func (c *changeSet) place(fingerprint uint32) int {
+	i := int(uint64(fingerprint) * c.mix >> 32 * uint64(len(c.places)) >> 32)
 	for c.places[i].at != 0 && c.places[i].fingerprint != fingerprint {
 		i++
 		if i == len(c.places) {
@@ -75,20 +79,20 @@ func (c *changeSet) place(fingerprint uint32, mix uint64) int {
 }
 
 // get returns the change of a key; that of one which is not listed is zero.
-func (c *changeSet) get(fingerprint uint32, mix uint64) listedKey {
+func (c *changeSet) get(fingerprint uint32) listedKey {
 	if c.n == 0 {
 		return listedKey{}
 	}
-	return c.places[c.place(fingerprint, mix)]
+	return c.places[c.place(fingerprint)]
 }
 
 // add lists a key that is not listed yet, and returns its place. A sixth of the places stays free.
-func (c *changeSet) add(k listedKey, mix uint64) int {
+func (c *changeSet) add(k listedKey) int {
 	if (c.n+1)*6 > len(c.places)*5 {
-		c.rebuild(c.n, mix)
+		c.rebuild(c.n)
 	}
 
-	i := c.place(k.fingerprint, mix)
+	i := c.place(k.fingerprint)
 	c.places[i] = k
 	c.n++
 
@@ -96,13 +100,13 @@ func (c *changeSet) add(k listedKey, mix uint64) int {
 }
 
 // rebuild moves the n keys into a table that they fill to two thirds.
-func (c *changeSet) rebuild(n int, mix uint64) {
+func (c *changeSet) rebuild(n int) {
 	old := *c
-	*c = changeSet{places: slices.Grow([]listedKey(nil), n+n/2+4), n: n}
+	*c = changeSet{places: slices.Grow([]listedKey(nil), n+n/2+4), n: n, mix: cmp.Or(old.mix, rand.Uint64()|1)}
 	c.places = c.places[:cap(c.places)] // the allocator has rounded up
 	for from, k := range old.places {
 		if k.at != 0 {
-			to := c.place(k.fingerprint, mix)
+			to := c.place(k.fingerprint)
 			c.places[to] = k
 			c.setRenewed(to, old.renewedAt(from))
 			c.setDeadline(to, old.deadlineAt(from))

@@ -58,3 +58,35 @@ func TestFullChangeListTakesItsBytes(t *testing.T) {
 		t.Errorf("%d of %d keys take %d bytes", listed, most, size)
 	}
 }
+
+// A log is handed over in the order of its places. Put back in that order, its keys must not pile up,
+// or each one walks past all the earlier ones while the shard is locked.
+func TestChangeLogThatIsPutBackStaysScattered(t *testing.T) {
+	const keys = 20_000
+
+	e, c := logged(t)
+	random := rand.New(rand.NewPCG(1, 1))
+	for range keys {
+		e.AddChanges(1, Changes{Keys: []Change{{Fingerprint: random.Uint32(), At: c.now()}}})
+	}
+
+	taken := e.Changes(1, true)
+	e.AddChanges(1, Changes{Keys: taken.Keys[:keys/2]})
+
+	s, _ := e.hold(1)
+	defer s.unlock()
+
+	longest := 0
+	run := 0
+	for _, k := range s.log.listed[e.place(1)].places {
+		run++
+		if k.at == 0 {
+			run = 0
+		}
+		longest = max(longest, run)
+	}
+
+	if longest > keys/8 {
+		t.Errorf("%d of %d keys stand in one run", longest, keys/2)
+	}
+}
