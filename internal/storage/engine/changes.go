@@ -142,7 +142,8 @@ type changeLog struct {
 	latest   flushJoin   // that a slot has got, for the next to share
 	purges   [][]Purge   // nil until the first
 	listed   []changeSet
-	shedding bool // lists have given way to those of lent slots: changes_loan.go
+	awaited  int64 // when AwaitHolds has last had the shard
+	shedding bool  // lists have given way to those of lent slots: changes_loan.go
 
 	e     *Engine
 	slots []slotState

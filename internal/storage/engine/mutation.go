@@ -161,7 +161,11 @@ func (s *shard) before(m *mutation) (loc, record) {
 	m.known = 0
 	if l != 0 && r.form() != formNone {
 		m.now = s.e.timed(m.now)
-		if expired(s.deadline(r), m.now) {
+		switch deadline := s.deadline(r); {
+		case !expired(deadline, m.now):
+		case s.rewindLateEdit(deadline, m.now):
+			m.now = s.txn.now
+		default:
 			s.remove(m.slot, m.h, l, EventExpire)
 			l, r = 0, record{}
 		}

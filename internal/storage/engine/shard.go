@@ -150,6 +150,9 @@ func (s *shard) alive(slot uint16, tag dbTag, h uint64, key []byte, now int64) (
 	}
 	now = s.e.timed(now)
 	if expired(s.deadline(r), now) {
+		if s.rewindLateEdit(s.deadline(r), now) {
+			return l, r, s.txn.now
+		}
 		s.remove(slot, h, l, EventExpire)
 		return 0, record{}, now
 	}

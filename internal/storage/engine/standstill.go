@@ -20,8 +20,30 @@ func (l *changeLog) followsStandstill(i int, now int64) bool {
 
 // AwaitHolds returns when every hold has ended that began before the call.
 func (e *Engine) AwaitHolds() {
-	for range e.eachShard {
+	for s := range e.eachShard {
+		s.log.awaited = e.now()
 	}
+}
+
+// rewindLateEdit tells whether the hold is an edit from before a standstill in which an entry's deadline has passed.
+// If so, it sets the hold's time back into the entry's life, as if the clock had been read before the process stopped.
+// A miss would count as a change, and remove the entry from a stand-in that has renewed it all along.
+func (s *shard) rewindLateEdit(deadline, now int64) bool {
+	date := s.e.logs.date
+	if !s.txn.edits || (date == nil) {
+		return false
+	}
+
+	// Whatever takes the shard after AwaitHolds was let in after the standstill.
+	awake := date(now)
+	if (deadline < awake) || (s.log.awaited > awake) {
+		return false
+	}
+
+	// The process may have run for a moment longer than is known, and a renewal must not end before an earlier one.
+	s.txn.now = min(deadline, awake+briefPause)
+
+	return true
 }
 
 // writtenAt is Change.Written for a value that a client stores now. The shard lock is held.

@@ -65,3 +65,47 @@ func TestWriteThatAStandstillHasDelayedIsListed(t *testing.T) {
 		t.Errorf("awake at %d, the log is %+v", awake, log)
 	}
 }
+
+func TestOnlyALateEditFindsWhatHasExpiredInTheStandstill(t *testing.T) {
+	key := []byte("key")
+
+	for name, c := range map[string]struct {
+		ttl     int64 // ms; the standstill lasts from 1 s to 9 s
+		edits   bool
+		noticed bool
+		found   bool
+	}{
+		"a late edit":                         {ttl: 5000, edits: true, found: true},
+		"of an entry with little time left":   {ttl: 1001, edits: true, found: true},
+		"of an entry that had expired before": {ttl: 999, edits: true},
+		"an edit that was let in afterwards":  {ttl: 5000, edits: true, noticed: true},
+		"a read or an overwrite":              {ttl: 5000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e, clock := logged(t)
+			e.Set(1, key, []byte("value"), clock.in(c.ttl))
+			e.Changes(1, true)
+
+			clock.add(1000)
+			awake := clock.now()
+			e.DateWrites(func(int64) int64 { return awake })
+			clock.add(8000)
+			if c.noticed {
+				e.AwaitHolds()
+			}
+
+			tx := e.LockAny(1)
+			tx.Writing()
+			tx.Edits(c.edits)
+			found := tx.Has(key)
+			tx.SetDeadline(key, tx.Now()+5000)
+			tx.Unlock()
+
+			log := e.Changes(1, false)
+			renewed := (len(log.Renewals) == 1) && (len(log.Keys) == 0)
+			if (found != c.found) || (renewed != c.found) {
+				t.Errorf("found: %t; the log is %+v", found, log)
+			}
+		})
+	}
+}

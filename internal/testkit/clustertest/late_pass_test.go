@@ -202,6 +202,38 @@ func TestPipelineThatFrozeUndidLaterChanges(t *testing.T) {
 	}
 }
 
+// The TTL runs out on the frozen node. At its stand-in, the key lives on.
+func TestRenewalThatFrozeLeavesTheKeyOfTheStandIn(t *testing.T) {
+	renewals := map[string]func(key string) []string{
+		"GETEX":   func(key string) []string { return []string{"GETEX", key, "EX", "5"} },
+		"PEXPIRE": func(key string) []string { return []string{"PEXPIRE", key, "5000"} },
+		"EVAL": func(key string) []string {
+			return []string{"EVAL", "if redis.call('GET', KEYS[1]) then redis.call('EXPIRE', KEYS[1], 5) end", "1", key}
+		},
+	}
+
+	for name, renewal := range renewals {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				f := newFreezer(t, s)
+
+				for readings := 1; readings <= 4; readings++ {
+					key := f.newKeys(1)[0]
+					s.Do("b", "SET", key, "old", "EX", "5")
+					send := f.sender([][]string{renewal(key)})
+
+					f.freeze([]string{"SET", key, "newer", "EX", "3600"})
+					f.wakeWithin(readings, send)
+
+					if v := f.value(key); v != "newer" {
+						t.Errorf("frozen at reading %d: the key has %q", readings, v)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestPipelineThatFrozeUndidAFlush(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		f := newFreezer(t, s)

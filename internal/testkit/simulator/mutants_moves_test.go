@@ -259,6 +259,14 @@ var moveMutants = []mutant{
 		test:  "TestWriteThatAStandstillHasDelayedIsListed",
 	},
 	{
+		name:  "a renewal that a freeze has delayed finds its key expired",
+		file:  "../storage/engine/standstill.go",
+		right: "!s.txn.edits || (date == nil)",
+		wrong: "true",
+		pkg:   "../storage/engine",
+		test:  "TestOnlyALateEditFindsWhatHasExpiredInTheStandstill",
+	},
+	{
 		name:  "a node that wakes lists no changes",
 		file:  "handoff/runner.go",
 		right: "r.rec.Recheck()",
