@@ -226,6 +226,10 @@ func (b *Barrier) withLostStandIns(slot uint16, lost []reconcile.Term) []reconci
 	}
 
 	for _, standIn := range b.lostStandIns {
+		// One that was only cut off has agreed again, and told of its branch. Nothing would close a gap for it.
+		if b.holders.alive[standIn.Process] {
+			continue
+		}
 		if !slices.ContainsFunc(lost, func(t reconcile.Term) bool { return t.Process == standIn.Process }) {
 			lost = withLost(lost, standIn)
 		}

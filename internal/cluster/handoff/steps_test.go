@@ -121,3 +121,45 @@ func TestReturnGoesOnAfterAStandstillAtAnyMomentOfItsFirstSteps(t *testing.T) {
 		})
 	}
 }
+
+// A gap for such a stand-in is never closed, since its branch cannot cover a last term. With a warm file, it withholds the slot.
+func TestStandInThatIsBackBeforeAStepLeavesNoGapInIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const slots = 4 * stepSlots
+
+		g := newGroup(t, 3)
+		defer g.close()
+
+		returned := slices.Repeat([]int{1}, slots)
+		all := targets([]int{0, 1, 2}, returned)
+		g.delayAnswers(1, func(Ask) time.Duration { return 400 * time.Millisecond })
+		g.adopt(2, targets([]int{2}, slices.Repeat([]int{2}, slots)))
+		g.adopt(1, targets([]int{1}, returned))
+
+		resume := g.runners[1].Quiesce()
+		for node := range 3 {
+			g.adopt(node, all)
+		}
+		g.runners[1].Recheck(longStandstill)
+		resume()
+
+		time.Sleep(2 * time.Second)
+		want(t, g, slots-1, 2)
+
+		// The stand-in is taken for dead. It comes back at once, and stops serving when it hears of that.
+		resume = g.runners[1].Quiesce()
+		g.adopt(1, targets([]int{0, 1}, returned))
+		g.adopt(1, all)
+		g.runners[2].With((*Barrier).parkAll)
+		resume()
+
+		time.Sleep(time.Minute)
+		want(t, g, slots-1, 1)
+
+		g.runners[1].With(func(b *Barrier) {
+			if gaps := b.history[slots-1].Gaps; len(gaps) > 0 {
+				t.Errorf("want no gap in a slot of the last step: %+v", gaps)
+			}
+		})
+	})
+}

@@ -267,6 +267,14 @@ var moveMutants = []mutant{
 		test:  "TestOnlyALateEditFindsWhatHasExpiredInTheStandstill",
 	},
 	{
+		name:  "a stand-in that is back between two steps counts as vanished",
+		file:  "handoff/steps.go",
+		right: "if b.holders.alive[standIn.Process] {",
+		wrong: "if false {",
+		pkg:   "handoff",
+		test:  "TestStandInThatIsBackBeforeAStepLeavesNoGapInIt",
+	},
+	{
 		name:  "a node that wakes lists no changes",
 		file:  "handoff/runner.go",
 		right: "r.rec.Recheck()",
