@@ -229,11 +229,11 @@ func TestLogOfALargeSlotKeepsTheDeadlinesOfRenewals(t *testing.T) {
 	renew("lasting", 0)
 	renew("expired", c.in(20))
 
-	// Further keys make the list grow, and a handover passes the renewals on.
+	// Further keys make the list grow, and a handover takes it out and puts it back.
 	for i := range LargeSlot {
 		e.Set(1, []byte("more"+strconv.Itoa(i)), nil, 0)
 	}
-	e.AddChanges(1, Changes{Renewals: e.Changes(1, true).Renewals})
+	e.AddChanges(1, e.Changes(1, true))
 	c.add(2000)
 
 	renewals := e.Changes(1, false).Renewals
