@@ -118,13 +118,38 @@ func nodes(b tab, c *cluster) {
 	b.click("th button")
 	b.until("$('[aria-sort=descending]')")
 	b.do(chromedp.EmulateViewport(1440, 900))
-	b.press("jjk\r")
+	b.press("jjk")
+	rowsKeepTheFocusWhenTheyChangePlaces(b)
+	b.press("\r")
 	b.shows("h1", "Nodes / 127.0.0.1:")
 	b.js("location.hash = '#/nodes?node=' + a[0]", c.router.Table().Addr(ring.SlotString("report:"+hostile)))
 	b.shows("#commands", "SET", "<img src=x>", `\x00\xff`, "order-svc", "98 KiB")
 	b.shows("#by-command", "GET", "SET")
 	b.shows("main .facts", "Uptime")
 	b.inspect("node")
+}
+
+// rowsKeepTheFocusWhenTheyChangePlaces turns the order round with the focus on each row in turn, as live figures may at any moment.
+func rowsKeepTheFocusWhenTheyChangePlaces(b tab) {
+	b.Helper()
+
+	lost := b.js(`(async () => {
+		const chosen = document.activeElement
+		let lost = 0
+		for (const row of $('main tbody').querySelectorAll('[data-row]')) {
+			row.focus()
+			for (let turn = 0; turn < 2; turn++) {
+				$('th button').click()
+				await new Promise(done => setTimeout(done))
+			}
+			lost += (document.activeElement != row)
+		}
+		chosen.focus()
+		return lost
+	})()`)
+	if lost != "0" {
+		b.Errorf("%s rows lost the focus", lost)
+	}
 }
 
 func largeValues(b tab, _ *cluster) {
