@@ -161,16 +161,17 @@ func NeverServedBy(process uint64, branches []Branch) {
 	}
 }
 
-// RestoreUnheardReserves is for a giver that was cut off before its agreement arrived. It takes its taker for dead, and
-// serves the reserve in its place. Meanwhile the taker serves copies of the giver, so each would give way to the other.
-// But only the reserve has a past, and it lacks no change of that taker's that its log does not list. So it is the original.
+// RestoreUnheardReserves is for a giver and a taker that were cut apart before the agreement arrived. The giver takes its taker
+// for dead, and serves the reserve in its place. The taker does likewise with what it has: copies, a warm file, or nothing.
+// That would pass for the original of the reserve, although it has never had its entries. But the reserve lacks no change
+// of the taker's that a log does not show, so it becomes an ordinary branch.
 func RestoreUnheardReserves(branches []Branch) {
 	for i := range branches {
 		b := &branches[i]
 		unheard := func(g Gap) bool {
-			standsInForKeeper := func(o Branch) bool { return o.Covers(g.Holder) && o.isCopiesOf(g.Successor, b) }
+			standsInForKeeper := func(o Branch) bool { return o.Covers(g.Holder) && o.wasOpenedWithout(b, g) }
 
-			return g.Copied && !g.Mixed && !g.Withheld && b.hasPastBefore(g) && slices.ContainsFunc(branches, standsInForKeeper)
+			return g.Copied && !g.Mixed && !g.Withheld && slices.ContainsFunc(branches, standsInForKeeper)
 		}
 
 		if slices.ContainsFunc(b.Gaps, unheard) {
@@ -180,10 +181,13 @@ func RestoreUnheardReserves(branches []Branch) {
 	}
 }
 
-// isCopiesOf tells whether b began as copies of what a process held in another branch.
-func (b *Branch) isCopiesOf(process uint64, other *Branch) bool {
+// wasOpenedWithout tells whether b was opened in the place of the process at which a reserve has taken over.
+func (b *Branch) wasOpenedWithout(reserve *Branch, takeover Gap) bool {
 	return slices.ContainsFunc(b.Gaps, func(g Gap) bool {
-		return g.Copied && (g.Holder.Process == process) && other.Covers(g.Holder) && !b.hasPastBefore(g)
+		// If both look like copies of each other, only the reserve has a past.
+		isYounger := !g.Copied || (reserve.hasPastBefore(takeover) && !b.hasPastBefore(g))
+
+		return (g.Holder.Process == takeover.Successor) && reserve.Covers(g.Holder) && isYounger
 	})
 }
 

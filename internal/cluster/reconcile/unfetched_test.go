@@ -142,6 +142,41 @@ func TestReserveOfAProcessThatNeverServedDoesNotGiveWayToItself(t *testing.T) {
 	}
 }
 
+// Process 2 has agreed at time 2000 to give a slot to process 1, which never heard of that. Each has taken the other
+// for dead at 5000, and they meet at 9000.
+func TestReserveOutlastsATakerThatHasOpenedTheSlotWithoutIt(t *testing.T) {
+	giver := Term{2, 3}
+	empty := Branch{History: History{Born: 5000, Gaps: []Gap{{Holder: giver, At: 5000}}}.HeldBy(Term{1, 9})}
+	copies := Branch{History: Copies(giver, 5000).HeldBy(Term{1, 9}), Entries: 9}
+	deleted := empty
+	deleted.Changes.Keys = []engine.Change{{Fingerprint: 7, At: 6000}}
+	heard := Branch{History: History{Born: 1, Terms: []Term{giver, {1, 9}}}}
+
+	for _, tc := range []struct {
+		name     string
+		taker    Branch
+		unlisted int64  // the giver's last change
+		want     string // which of the keys 7 and 8 the reserve keeps
+	}{
+		{"the taker has begun empty", empty, 1000, "78"},
+		{"and the giver has seen no change", empty, 0, "78"},
+		{"it has deleted a key", deleted, 1000, "-8"},
+		{"it has served copies", copies, 1000, "78"},
+		{"it had got the agreement, and fetched all entries", heard, 1000, "--"},
+	} {
+		reserve := unfinishedOwnerAndCopies()[1]
+		reserve.Changes.Unlisted = tc.unlisted
+
+		both := []Branch{tc.taker, reserve}
+		RestoreUnheardReserves(both)
+		_, results := Merge(9000, both, nil)
+
+		if got := keysLeft(results[1]); got != tc.want {
+			t.Errorf("%s: %q, want %q", tc.name, got, tc.want)
+		}
+	}
+}
+
 func sample10() *Inventory {
 	r := sample9()
 	r.Parts[0].Unfetched = []Unfetched{

@@ -48,6 +48,11 @@ func (u *unfinishedImports) finish(slot uint16, id *sieve) {
 	u.update(slot, func(i *unfinishedImport) { i.fetched = i.fetched || i.id == id })
 }
 
+// backdate lets the changes from an earlier time on count against what the imports of a slot have left behind.
+func (u *unfinishedImports) backdate(slot uint16, since int64) {
+	u.update(slot, func(i *unfinishedImport) { i.since = min(i.since, since) })
+}
+
 // settle notes that a giver has no reserve of a slot any more.
 func (u *unfinishedImports) settle(slot uint16, giver handoff.Peer) {
 	u.update(slot, func(i *unfinishedImport) { i.unsettled = i.unsettled && i.keepers[0].Peer != giver })

@@ -63,6 +63,25 @@ func TestAnImportIsRememberedUntilItHasBroughtAllEntries(t *testing.T) {
 	}
 }
 
+// A taker that has got an agreement, and then takes its giver for dead, opens and ends the window in one step.
+func TestAnImportThatEndsAtOnceIsRememberedWithTheChangesOfThatMillisecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t)
+		defer p.close()
+
+		p.level = feature.Current
+		p.taker.o.Replicated = true
+		p.set("key", "value", 0)
+		p.begin()
+		p.taker.Adopted(new(handoff.Targets))
+
+		got := p.taker.Unfetched(p.slot, 1)
+		if now := p.taker.eng.Now(); (len(got) != 1) || (got[0].Since != now) {
+			t.Errorf("remembered: %+v, want one import since %d", got, now)
+		}
+	})
+}
+
 func TestAnImportFromAReserveIsRememberedUntilThatIsSettled(t *testing.T) {
 	in := handoff.Import{From: export(peer(0, 1), 5), Reserve: true}
 	id := new(sieve)

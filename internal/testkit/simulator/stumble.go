@@ -136,29 +136,43 @@ func (x *stumbling) takeAway(how string) {
 func (x *stumbling) beginMove() {
 	w := x.w
 	mover := Act{Words: []string{x.mover.name}, Options: map[string]string{"together": "yes"}}
+	in := x.options["in"]
+	step := w.number(x.options["step"], 1)
+	drains := (in == inDrain) || (in == inRemoval)
 
-	giver := x.victim
-	if (x.options["in"] == inDrain) || (x.options["in"] == inRemoval) {
-		giver = x.mover
+	giver := x.victim.name
+	switch {
+	case drains:
+		giver = x.mover.name
+	case x.victim == x.mover:
+		giver = x.others[0]
 	}
-	if running := w.responsive([]string{giver.name}); (x.options["upset"] == "agreement") && (len(running) > 0) {
+
+	// Lost agreements keep a join from its next step. A minute of that, which ends the reserves, would be a fault of its own.
+	upset := x.options["upset"] == "agreement"
+	if upset && !drains && (x.victim == x.mover) && (step > 1) {
+		w.start(mover)
+		w.awaitStep(x.mover, step)
+	}
+
+	if running := w.responsive([]string{giver}); upset && (len(running) > 0) {
 		p := running[0]
 		p.lostAgreement.Store(false)
 		p.losesAgreement.Store(true)
 		defer w.awaitLostAgreement(p)
 	}
 
-	switch {
-	case x.options["in"] == inRemoval:
+	switch in {
+	case inRemoval:
 		w.drain(mover)
-	case x.options["in"] == inDrain:
+	case inDrain:
 		x.lent = x.sessionsOf(x.mover)
 		w.limitDrains(w.duration(x.options["drain-timeout"], 0))
 		w.term(mover)
 		w.limitDrains(0)
 	default:
 		w.start(mover)
-		w.awaitStep(x.mover, w.number(x.options["step"], 1))
+		w.awaitStep(x.mover, step)
 	}
 
 	pass(w.duration(x.options["after"], 0))
@@ -276,9 +290,9 @@ func (d *author) drawStumbles() {
 	after := time.Duration(d.IntN(pick(d, []int{12_000, 500_000, 3_000_000}))) * time.Microsecond
 	lasts := time.Duration(1000+d.IntN(pick(d, []int{8_000, 20_000, 50_000}))) * time.Millisecond
 
-	// Only a giver has an agreement to lose. This draws nothing, so that all seeds keep their other acts.
+	// This draws nothing, so that all seeds keep their other acts.
 	upset := ""
-	if gives := (in == inDrain) || (victim != mover); gives && (lasts.Milliseconds()%2 == 0) {
+	if lasts.Milliseconds()%2 == 0 {
 		upset = "upset=agreement"
 	}
 
