@@ -20,6 +20,8 @@ type skews struct {
 // NoteClock takes the time of a member's engine, which it read while that of this one was between sent and received.
 // A key travels with the rest of its TTL, but the fields of a hash have deadlines, which need this.
 func (t *Transfer) NoteClock(member topology.NodeID, its, sent, received int64) {
+	t.offsets.localTime(member, its, sent, received)
+
 	s := &t.skews
 	s.mu.Lock()
 	defer s.mu.Unlock()

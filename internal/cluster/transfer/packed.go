@@ -46,23 +46,25 @@ type report struct {
 	looked      int           // at so many entries
 	allowance                 // the share is sent in thousandths
 	onlyStrings bool          // it has no collection
+	made        int64         // by its engine's clock, before it read any TTL; 0: its release does not say
 }
 
 const (
-	reportFields = 6
+	reportFields = 6 // that every release sends
 	slotFields   = 4
 )
 
 func (r report) write(w *resp.Writer) {
 	flags := map[bool]int64{true: 1}
 
-	w.Array(reportFields)
+	w.Array(reportFields + 1)
 	w.Int(r.work.Microseconds())
 	w.Int(int64(r.looked))
 	w.Int(int64(math.Ceil(r.share * 1000)))
 	w.Int(int64(r.needed))
 	w.Int(flags[r.idle])
 	w.Int(flags[r.onlyStrings])
+	w.Int(r.made)
 }
 
 // parseBatch reads the reply to RC.BATCH.
@@ -77,6 +79,9 @@ func parseBatch(v resp.Value) (b batch, err error) {
 		looked:      int(r[1].Int),
 		allowance:   allowance{share: float64(max(r[2].Int, 1)) / 1000, needed: float64(r[3].Int), idle: r[4].Int != 0},
 		onlyStrings: r[5].Int != 0,
+	}
+	if len(r) > reportFields {
+		b.report.made = r[reportFields].Int
 	}
 
 	b.slots = make([]slotBatch, 0, len(v.Elems)-1)

@@ -29,6 +29,9 @@ func (s *source) fetch(work []*Window, p *pace) (r round, large []begun, err err
 	got, err := s.take(work, p)
 	r.call = time.Since(began)
 	r.giver = got.report
+	if got.report.made != 0 {
+		at = t.offsets.localTime(s.peer.ID, got.report.made, at, t.eng.Now())
+	}
 
 	for i, slot := range got.slots {
 		if i >= len(work) || slot.slot != int64(work[i].slot) {
