@@ -5,6 +5,7 @@ package upgrade
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -41,13 +42,14 @@ type session struct {
 // renewing is a full cluster with the profile, whose users renew, change and end their sessions.
 type renewing struct {
 	fullCluster
+	earlier  string // the commit of the binary that is not this build
 	binaries [3]string
 	sessions []*session
 	visits   int
 }
 
-func newRenewing(t *testing.T, binary string) *renewing {
-	r := &renewing{fullCluster: fullCluster{stored: stored{t: t}}}
+func newRenewing(t *testing.T, binary, earlier string) *renewing {
+	r := &renewing{fullCluster: fullCluster{stored: stored{t: t}}, earlier: earlier}
 	for i := range r.nodes {
 		r.addrs[i] = freeAddr(t)
 		r.dirs[i] = t.TempDir()
@@ -177,7 +179,7 @@ func (r *renewing) release(i int) string {
 		return "this build"
 	}
 
-	return lastWithoutRenewals
+	return r.earlier
 }
 
 func (r *renewing) owners(asked int) fleet.SlotTable {
@@ -223,7 +225,7 @@ func (r *renewing) freeze(i int) {
 	r.replicated()
 
 	for number, s := range r.sessions {
-		s.mayBeLost = r.binaries[i] != current && isShort(number) && owners[ring.SlotString(s.key)] == r.addrs[i]
+		s.mayBeLost = r.release(i) == lastWithoutRenewals && isShort(number) && owners[ring.SlotString(s.key)] == r.addrs[i]
 	}
 	r.visit(i, "after "+name+" has woken")
 }
@@ -238,12 +240,21 @@ func (r *renewing) awaitReplicasOf(i int) {
 	}))
 }
 
-// A node of each release freezes, and each time the other release is among those that stand in for it.
 func TestRenewedSessionsOutlastAnUpgradeWithFreezesAndARollback(t *testing.T) {
-	old := oldBinary(t, lastWithoutRenewals)
+	if os.Getenv("RINGCACHE_LONG") != "1" {
+		t.Skip("it takes minutes, and needs RINGCACHE_LONG=1")
+	}
 	t.Parallel() // most of it is waiting
 
-	r := newRenewing(t, old)
+	for _, commit := range []string{lastWithoutRenewals, latest} {
+		t.Run(commit, func(t *testing.T) { upgradeWithFreezesAndRollBack(t, commit) })
+	}
+}
+
+// A node of each release freezes, and each time the other release is among those that stand in for it.
+func upgradeWithFreezesAndRollBack(t *testing.T, commit string) {
+	old := oldBinary(t, commit)
+	r := newRenewing(t, old, commit)
 
 	r.replace(0, current)
 	r.freeze(2)
@@ -262,7 +273,7 @@ func TestTheOldReleaseReadsWarmFilesWithRenewalsInTheirChangeLog(t *testing.T) {
 	old := oldBinary(t, lastWithoutRenewals)
 	t.Parallel() // most of it is waiting
 
-	r := newRenewing(t, current)
+	r := newRenewing(t, current, lastWithoutRenewals)
 	others := []int{1, 2}
 
 	// A new cluster logs its changes for a while. A session whose login is in the log would not count as only renewed.
