@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -209,7 +210,7 @@ func (l *Conns) Unreached(within time.Duration) []string {
 	for i := range addrs {
 		wg.Go(func() { // ends with ctx
 			addr := v.Member((self + 1 + i) % v.Len()).Addr()
-			if _, err := l.lanes[Control].Do(ctx, addr, resp.AppendCommandStrings(nil, "RC.PING")); err != nil {
+			if !l.answersPing(ctx, addr) {
 				addrs[i] = addr
 			}
 		})
@@ -222,6 +223,20 @@ func (l *Conns) Unreached(within time.Duration) []string {
 	}
 
 	return addrs
+}
+
+// answersPing asks on the connection of the barrier, and gives that up if no answer comes. Should it ever lack a
+// reply, each call would get that of the next. It then breaks at its last call, unless these pings keep it going.
+func (l *Conns) answersPing(ctx context.Context, addr string) bool {
+	lane := l.lanes[Control]
+	_, err := lane.Do(ctx, addr, resp.AppendCommandStrings(nil, "RC.PING"))
+
+	// A further handshake would only slow a starved member down.
+	if failure, ok := errors.AsType[*respclient.Error](err); ok && failure.Sent && !l.callsAreSlow() {
+		lane.Forget(addr)
+	}
+
+	return err == nil
 }
 
 // Describe writes what a peer is told about this node after the handshake.
