@@ -160,3 +160,9 @@ func (b *Barrier) replacedByCopies(r *reported) bool {
 
 	return slices.ContainsFunc(h.Gaps, func(g reconcile.Gap) bool { return g.Copied && r.Covers(g.Holder) })
 }
+
+// lacksBranch tells whether the branch with history h, which may be nil, was opened in the place of a reported one. Its node may
+// have had no entry then, so even copies that nobody has changed are needed.
+func lacksBranch(h *reconcile.History, r *reported) bool {
+	return (h != nil) && slices.ContainsFunc(h.Gaps, func(g reconcile.Gap) bool { return (g.Holder.Process != 0) && r.Covers(g.Holder) })
+}

@@ -84,3 +84,32 @@ func TestCopiesGaveWayToAnOwnerWhoseEntriesWereIgnored(t *testing.T) {
 		t.Errorf("the owner's entries will not be fetched: %+v", parts)
 	}
 }
+
+// A node has served a slot alone and empty. Its holder had taken over with copies, and has parked them when the cut ended.
+func TestUnchangedCopiesAreFetchedByANodeThatHasOpenedTheirSlotEmpty(t *testing.T) {
+	holder := reconcile.Term{Process: Peer{nodeID(1), 1}.Process(), Ask: 5}
+	crashed := reconcile.Gap{Holder: reconcile.Term{Process: 99}, Copied: true}
+	copies := reconcile.Branch{History: reconcile.History{Terms: []reconcile.Term{holder}, Gaps: []reconcile.Gap{crashed}}, Entries: 7}
+
+	for _, tc := range []struct {
+		gaps []reconcile.Gap
+		want int64
+	}{
+		{[]reconcile.Gap{{Holder: holder}}, 7},
+		{nil, 0},
+	} {
+		b, _, _ := copied(t)
+		b.Adopt(targets([]int{0}, []int{0}))
+		b.history[0] = &reconcile.History{Gaps: tc.gaps}
+
+		b.Adopt(targets([]int{0, 1}, []int{0}))
+		b.noteInventory(Peer{nodeID(1), 1}, &Answer{
+			Exports:   []ExportedSlots{{b.lastAsk, []Range{{First: 0, Last: 0}}}},
+			Inventory: &reconcile.Inventory{Parts: []reconcile.Part{{Branch: copies}}},
+		})
+
+		if got := b.unmerged[0].parts[0].Entries; got != tc.want {
+			t.Errorf("with the gaps %v, %d entries will be fetched, want %d", tc.gaps, got, tc.want)
+		}
+	}
+}

@@ -35,6 +35,14 @@ var moveMutants = []mutant{
 		finding: "lost",
 	},
 	{
+		name:  "a node that has opened a slot empty ignores the copies that have served it",
+		file:  "handoff/open.go",
+		right: " && !lacksBranch(b.history[p.Slot], &r)",
+		wrong: "",
+		pkg:   "handoff",
+		test:  "TestUnchangedCopiesAreFetchedByANodeThatHasOpenedTheirSlotEmpty",
+	},
+	{
 		name:    "a reserve without changes passes for ordinary copies",
 		file:    "reconcile/unfetched.go",
 		right:   "isYounger := !g.Copied ||",
