@@ -100,9 +100,9 @@ func TestLeftOverEntriesDoNotPassForCopiesInATakeover(t *testing.T) {
 	}
 }
 
-// The taker of a drain has had the copies. If it fails before the next holder has them, only the giver is left.
-func TestFullNodeKeepsAReserveOnlyIfItDrains(t *testing.T) {
-	for state, want := range map[topology.State]bool{topology.Active: false, topology.Draining: true} {
+// If a taker fails before the next holder has its copies, only the giver is left.
+func TestFullNodeKeepsAReserve(t *testing.T) {
+	for _, state := range []topology.State{topology.Active, topology.Draining} {
 		view, err := topology.NewView(topology.Params{}, nil, []topology.Member{
 			{ID: nodeID(0), Boot: 1, Host: "a", Port: 7001, Weight: 1, State: state},
 			{ID: nodeID(1), Boot: 1, Host: "b", Port: 7001, Weight: 1, State: topology.Active},
@@ -116,8 +116,8 @@ func TestFullNodeKeepsAReserveOnlyIfItDrains(t *testing.T) {
 		b.cur = TargetsOf(view)
 		b.parked[0] = parkedSlot{live: true}
 
-		if got := b.reserves(0, new(askOf(5))); got != want {
-			t.Errorf("%v: it keeps a reserve: %v, want %v", state, got, want)
+		if !b.reserves(0, new(askOf(5))) {
+			t.Errorf("%v: it keeps no reserve", state)
 		}
 	}
 }

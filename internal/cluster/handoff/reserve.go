@@ -16,7 +16,7 @@ import (
 //	the owner claims it      what was deleted meanwhile goes, and from now on every change arrives
 //	the owner has them all   what the owner lacks goes, and the rest are ordinary copies
 //
-// So does a stand-in whose owner returns. A giver that is not to hold the copies keeps a reserve too if it has room, until
+// So does a stand-in whose owner returns. A giver that is not to hold the copies keeps a reserve too, until
 // the new holder has them all.
 //
 // A reserve takes over like any copies. But it answers no read unless it is Inherited, and is never sealed or in sync,
@@ -57,10 +57,8 @@ func (b *Barrier) reserves(slot uint16, q *Request) bool {
 		return !b.keeping && !b.wasApart(q.From) && b.o.HoldsCopies(q.From, slot)
 	}
 
-	// A node that drains has no better use for the room, and its taker is the very node that had the copies.
-	hasRoom := !b.slots.Full() || b.cur.leaves(b.self.ID)
-
-	return (p.live && hasRoom) || b.o.HoldsCopies(q.From, slot) // the latter may cost a placement
+	// A full node keeps one too. The entries are there already, and once they are fetched it evicts them first.
+	return p.live || b.o.HoldsCopies(q.From, slot) // the latter may cost a placement
 }
 
 // awaitsClaim tells whether a slot has a reserve that p has yet to claim or disclaim. Until then, what its

@@ -465,12 +465,12 @@ var mutants = []mutant{
 		finding: "lost",
 	},
 	{
-		name:  "a full node that drains keeps no reserve",
+		name:  "a full giver keeps no reserve",
 		file:  "handoff/reserve.go",
-		right: " || b.cur.leaves(b.self.ID)",
-		wrong: "",
+		right: "return p.live || b.o.HoldsCopies(",
+		wrong: "return (p.live && !b.slots.Full()) || b.o.HoldsCopies(",
 		pkg:   "handoff",
-		test:  "TestFullNodeKeepsAReserveOnlyIfItDrains",
+		test:  "TestFullNodeKeepsAReserve",
 	},
 	{
 		name:  "a first TTL makes a new value count as a modification of the old one",
