@@ -19,12 +19,12 @@ var moveMutants = []mutant{
 		finding: "lost",
 	},
 	{
-		name:    "an import is forgotten if it ends as it begins",
-		file:    "transfer/transfer.go",
-		right:   "t.unfinished.backdate(w.slot, now)",
-		wrong:   "t.unfinished.forget(w.slot)",
-		script:  "taker-is-cut-off-as-a-giver-agrees",
-		finding: "lost",
+		name:  "an import is forgotten if it ends as it begins",
+		file:  "transfer/transfer.go",
+		right: "t.unfinished.backdate(w.slot, now)",
+		wrong: "t.unfinished.forget(w.slot)",
+		pkg:   "transfer",
+		test:  "TestAnImportThatEndsAtOnceIsRememberedWithTheChangesOfThatMillisecond",
 	},
 	{
 		name:    "a reserve gives way to a taker that has opened its slot empty",
