@@ -77,19 +77,16 @@ export function Act({ kind, args, preset, children = term('do', kind), ...rest }
   return session.may[kind] && !past && <button {...rest} data-kind={kind} onClick={() => ask({ kind, args, preset })}>{children}</button>
 }
 
-// useKeptFocus gives the focus back after a redraw. A row that changes places is taken out of the page and put in again, which drops it.
-function useKeptFocus() {
-  const focused = document.activeElement
-
-  useLayoutEffect(() => {
-    if (document.activeElement === document.body) focused?.focus({ preventScroll: true })
-  })
-}
-
 // Table takes columns of the form {name, cell, left, by}. One that has "by" can be sorted.
 export function Table({ label, columns, rows, id, rowClass, empty, all, children }) {
   const [[at, sign], setOrder] = useState([]), [limit, setLimit] = useState(all ? Infinity : 25) // rows are redrawn with every picture
-  useKeptFocus()
+
+  // A row that changes places is taken out of the page and put in again, which drops its focus.
+  const focused = document.activeElement
+  useLayoutEffect(() => {
+    if (document.activeElement == document.body) focused.focus({ preventScroll: true })
+  })
+
   columns = columns.filter(Boolean)
   const by = columns[at]?.by
   if (by) rows = rows.toSorted((a, b) => sign * (by(a) - by(b)))
