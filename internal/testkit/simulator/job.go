@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/replica"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -31,7 +30,6 @@ func (w *world) job(a Act) bool {
 	keys := w.number(a.Words[1], 0)
 	w.mu.Lock()
 	entry.lastJob = time.Now()
-	entry.backlog = entry.lastJob.Add(time.Duration(entry.lag.Load()) * time.Duration(2*keys/replica.MaxRecords))
 	w.noteBurst(entry, keys)
 	w.mu.Unlock()
 

@@ -70,9 +70,8 @@ type process struct {
 	standing
 
 	lastJob     time.Time
-	backlog     time.Time // until when a lag may hold the copies of that job up
-	savedBehind bool      // see noteSave
-	toldAlone   bool      // see noteLoneStop
+	savedBehind bool // see noteSave
+	toldAlone   bool // see noteLoneStop
 }
 
 func (p *process) String() string { return p.host }
