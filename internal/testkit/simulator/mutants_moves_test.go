@@ -370,4 +370,20 @@ var moveMutants = []mutant{
 		pkg:   "../node/replacement",
 		test:  "TestMemberThatHasProbedASecludedNodeIsWaitedFor",
 	},
+	{
+		name:  "a TTL counts from the question for its batch",
+		file:  "transfer/take.go",
+		right: "if got.report.made != 0 {",
+		wrong: "if false {",
+		pkg:   "transfer",
+		test:  "TestATTLNeitherGrowsNorShrinksWhileItsBatchIsHeldUp",
+	},
+	{
+		name:  "a connection that lacks a reply is kept",
+		file:  "peer/probe.go",
+		right: "ok && failure.Sent && !l.callsAreSlow()",
+		wrong: "ok && failure.Sent && l.callsAreSlow()",
+		pkg:   "peer",
+		test:  "TestAConnectionThatLacksAReplyDoesNotKeepAMemberUnreached",
+	},
 }
