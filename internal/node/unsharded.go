@@ -22,7 +22,7 @@ func (n wiring) openPrimacy() service.Service {
 		keeper := primacy.New(primacy.Parts{
 			Self:    n.id,
 			View:    n.View,
-			Serving: func() bool { return n.eng.Serving(0) },
+			Serving: func(v *topology.View) bool { return n.barrier.AllAgree(v.Hash()) && n.eng.Serving(0) },
 			Changed: n.barrier.Changed,
 			Announce: func(term uint32) {
 				if err := n.announce(func(m *topology.Member) { m.Term = term }); err != nil {

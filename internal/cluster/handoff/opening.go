@@ -14,10 +14,12 @@ import (
 type opening struct {
 	until   atomic.Pointer[time.Time] // nil: no slot waits
 	waiting int                       // slots, when last noted; under Runner.mu
+	doubted atomic.Bool               // see Counts
 }
 
-// note follows new targets and each answer.
+// note follows new targets, a Recheck and each answer.
 func (o *opening) note(b *Barrier) {
+	o.doubted.Store(b.isDoubted())
 	waiting := b.gained.Len() + b.later.Len()
 
 	switch {
@@ -35,3 +37,7 @@ func (r *Runner) OpensSlots() bool {
 
 	return until != nil && time.Now().Before(*until)
 }
+
+// HoldsRefills is OpensSlots for copies. They also wait while a node that was away still serves entries that its stand-ins may
+// have changed. Those stand-ins have agreed already, so they would take the old values, and answer reads with them.
+func (r *Runner) HoldsRefills() bool { return r.opening.doubted.Load() || r.OpensSlots() }

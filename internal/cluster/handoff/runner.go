@@ -240,7 +240,9 @@ func (r *Runner) Recheck(stood time.Duration) {
 	defer r.mu.Unlock()
 	if !r.closed {
 		r.rec.Recheck()
-		r.start(r.b.Recheck(stood))
+		asks := r.b.Recheck(stood)
+		r.opening.note(r.b)
+		r.start(asks)
 		r.changed.Notify()
 	}
 }
@@ -279,6 +281,14 @@ func (r *Runner) Counts() Counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.b.Counts()
+}
+
+// AllAgree tells whether the targets are those of a View, and no Ask to one of their members is open.
+func (r *Runner) AllAgree(view uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return (r.b.cur != nil) && (r.b.cur.Hash == view) && (len(r.b.pending) == 0)
 }
 
 // Retire gives up every slot for good.

@@ -146,7 +146,7 @@ func (p *Part) isUnique() bool {
 
 // isLike compares two parts that are not unique, except for the fields of packedPart.
 func (p *Part) isLike(o *Part) bool {
-	sameFlags := p.Giving == o.Giving && p.Lent == o.Lent && p.Live == o.Live && p.Stored == o.Stored && p.Linked == o.Linked && p.Costly == o.Costly
+	sameFlags := p.Giving == o.Giving && p.Lent == o.Lent && p.Live == o.Live && p.Stored == o.Stored && p.Linked == o.Linked && p.Local == o.Local
 	sameFlushes := p.Changes.Flushed == o.Changes.Flushed && slices.Equal(p.Changes.FlushedDBs, o.Changes.FlushedDBs) &&
 		p.Overtaken == o.Overtaken && slices.Equal(p.OvertakenIn, o.OvertakenIn)
 

@@ -113,8 +113,8 @@ type Branch struct {
 	OvertakenIn []engine.DBFlush
 	// Linked says that the merging node's cluster may have a twin, whose values are in no change log.
 	Linked bool
-	// Costly says that its entries are at the merging node, and so many that their removal would hold requests for seconds.
-	Costly bool
+	// Local says that its entries are at the merging node.
+	Local bool
 	// Lags say what the copies of this branch lack, should they have taken over.
 	Lags []Lag
 	// Missed is that for a branch of copies, once their owner has told the merging node; else nil.

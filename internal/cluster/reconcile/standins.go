@@ -46,6 +46,34 @@ func DateCopies(branches []Branch, lost []Term) {
 	}
 }
 
+// MatchTakeovers is for a stand-in that has saved its copies and handed them on. Its file and its heir both have the gap of that
+// takeover, but a save that took some seconds makes the file's times seem earlier: see CorrectTimes. The file would then pass for a
+// side that lost the owner sooner, and the entries of both would be withheld.
+func MatchTakeovers(branches []Branch) {
+	for i := range branches {
+		file := &branches[i]
+		if !file.Stored {
+			continue
+		}
+
+		for j := range branches {
+			for _, told := range branches[j].Gaps {
+				if at := slices.IndexFunc(file.Gaps, told.isSameTakeover); (at >= 0) && (file.Gaps[at].At < told.At) {
+					file.Gaps = slices.Clone(file.Gaps)
+					file.Gaps[at].At = told.At
+				}
+			}
+		}
+	}
+}
+
+// isSameTakeover tells whether two gaps stand for the same copies. One that has been joined with a later loss is Mixed.
+func (g Gap) isSameTakeover(o Gap) bool {
+	plain := g.Copied && o.Copied && !g.Mixed && !o.Mixed
+
+	return plain && (g.Holder == o.Holder) && (g.Successor == o.Successor) && (g.Heard != 0) && (g.Heard == o.Heard)
+}
+
 // DropEarlierLosses corrects copies that have taken over while members still named an earlier vanished holder, as they do for
 // a minute. The copies then have a gap for that one too, of the same time as their owner's. If the owner's branch is back, and
 // has that loss on record, it came before the owner's turn. Dated later, it would put all of the owner's entries in doubt.

@@ -145,3 +145,47 @@ func TestOnlyCopiesOfTheLenderStandInForIt(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowSaveOfAStandInHidesNoCopies(t *testing.T) {
+	const (
+		tookOver = 30_000
+		lent     = 39_000
+		now      = 45_000
+		early    = clearlyLater + 50 // by which CorrectTimes has moved the file's times
+	)
+	owner := Term{Process: 1, Ask: 1}
+	loan := Term{Process: 2, Ask: 5}
+	takeover := Gap{Holder: owner, At: tookOver, Due: tookOver + FadeFor.Milliseconds(), Copied: true, Successor: loan.Process, Heard: 70}
+
+	for name, c := range map[string]struct {
+		change   func(g *Gap)
+		withheld bool
+	}{
+		"the same takeover":              {func(*Gap) {}, false},
+		"copies of another holder":       {func(g *Gap) { g.Successor = 9 }, true},
+		"copies that have heard more":    {func(g *Gap) { g.Heard++ }, true},
+		"a gap that has met a later one": {func(g *Gap) { g.Mixed = true }, true},
+	} {
+		file := Branch{Entries: 2, Stored: true}
+		file.Born = tookOver - early
+		file.Terms = []Term{loan, {Process: 4, Ask: 1}}
+		file.Given = []Given{{Term: loan, At: lent - early}}
+		file.Gaps = []Gap{takeover}
+		file.Gaps[0].At -= early
+
+		heir := Branch{Entries: 2, Live: true}
+		heir.Born = tookOver
+		heir.Terms = []Term{loan, {Process: 3, Ask: 9}}
+		heir.Handovers = []Handover{{Term: loan, At: lent, Kept: true}}
+		heir.Gaps = []Gap{takeover}
+		c.change(&heir.Gaps[0])
+
+		branches := []Branch{heir, file}
+		MatchTakeovers(branches)
+		merged, _ := Merge(now, branches, nil)
+
+		if got := merged.Withheld(now) != 0; got != c.withheld {
+			t.Errorf("%s: withholding is %v, want %v", name, got, c.withheld)
+		}
+	}
+}

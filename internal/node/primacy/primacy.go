@@ -16,9 +16,11 @@ import (
 
 // Parts are all that a Keeper knows of its node.
 type Parts struct {
-	Self    topology.NodeID
-	View    func() *topology.View
-	Serving func() bool            // the keys
+	Self topology.NodeID
+	View func() *topology.View
+	// Serving tells whether the node serves the keys, and all members of a View agree to that. One that was cut off serves
+	// them too. If it meets the replicas again before the owner, it must not outrank that owner.
+	Serving func(v *topology.View) bool
 	Changed func() <-chan struct{} // closed when either of those has changed
 	// Announce changes the node's own term, and adopts the View that follows.
 	Announce func(term uint32)
@@ -38,7 +40,8 @@ func New(p Parts) *Keeper { return &Keeper{p: p} }
 func (k *Keeper) Run(ctx context.Context) {
 	for {
 		changed := k.p.Changed()
-		if term, due := k.next(k.p.View(), k.p.Serving()); due {
+		v := k.p.View()
+		if term, due := k.next(v, k.p.Serving(v)); due {
 			k.p.Announce(term)
 		}
 

@@ -6,7 +6,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-func TestCostlyCopiesLoseOnlyWhatMayDifferFromTheirOriginal(t *testing.T) {
+func TestLocalCopiesLoseOnlyWhatMayDifferFromTheirOriginal(t *testing.T) {
 	const frozen, tookOver, now = 100_000, 105_000, 130_000
 	const (
 		unsent = iota + 1
@@ -23,7 +23,7 @@ func TestCostlyCopiesLoseOnlyWhatMayDifferFromTheirOriginal(t *testing.T) {
 	}{
 		"the owner names what they lack": {func(*[]Branch) {}, true},
 		"it has stood still":             {func(all *[]Branch) { (*all)[0].Gaps = []Gap{{Since: frozen, At: now, Due: 2 * now}} }, true},
-		"a small slot":                   {func(all *[]Branch) { (*all)[1].Costly = false }, false},
+		"copies elsewhere":               {func(all *[]Branch) { (*all)[1].Local = false }, false},
 		"an unknown lag":                 {func(all *[]Branch) { (*all)[1].Missed = nil }, false},
 		"a coarse lag":                   {func(all *[]Branch) { (*all)[1].Missed.Keys = AllKeys() }, false},
 		"an unlisted change there":       {func(all *[]Branch) { (*all)[0].Changes.Unlisted = frozen + 1 }, false},
@@ -37,7 +37,7 @@ func TestCostlyCopiesLoseOnlyWhatMayDifferFromTheirOriginal(t *testing.T) {
 		owner.Changes.Renewals = []engine.Renewal{{Fingerprint: renewedThere, At: frozen + 1, Deadline: now + 1}}
 
 		history := Copies(term, tookOver)
-		copies := Branch{History: *history.KeepingCopies(), Entries: 1_000_000, Live: true, Costly: true}
+		copies := Branch{History: *history.KeepingCopies(), Entries: 1_000_000, Live: true, Local: true}
 		copies.Changes.Keys = []engine.Change{{Fingerprint: rewrittenHere, At: now, Written: now, Blind: true}}
 		copies.Missed = &Missed{Since: frozen, Keys: KeySet{Words: []uint32{unsent, rewrittenHere}}}
 

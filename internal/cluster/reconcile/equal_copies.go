@@ -3,13 +3,14 @@ package reconcile
 import "cmp"
 
 // Copies that give way are removed while nobody serves their slot, and then the same values are fetched from their
-// original. With millions of keys in one slot, that is an outage. But a copy that has missed no change equals its
-// original, and could stay if a client had renewed it. So where the owner can name what they have missed, only those go.
+// original. With millions of keys in one slot, that is an outage. And until they are back, the only entries are at a
+// node that has just failed, and may well fail again. But a copy that has missed no change equals its original, and could
+// stay if a client had renewed it. So where the owner can name what they have missed, only those go.
 
-// soleOriginal returns the branch that costly copies were made from, if nothing else can make them out of date; else nil.
+// soleOriginal returns the branch that local copies were made from, if nothing else can make them out of date; else nil.
 func (b *Branch) soleOriginal(g Gap, branches []Branch) *Branch {
 	// The changes of a third branch would count only from the takeover on, and the copies are older than they seem.
-	if !b.Costly || (len(branches) != 2) || (b.Changes.Unlisted != 0) || (b.Missed == nil) || b.Missed.Keys.Coarse {
+	if !b.Local || (len(branches) != 2) || (b.Changes.Unlisted != 0) || (b.Missed == nil) || b.Missed.Keys.Coarse {
 		return nil
 	}
 
