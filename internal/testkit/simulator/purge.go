@@ -51,10 +51,23 @@ func (w *world) purgeThrough(entry *process, db int, prefix string) (confirmed b
 	}
 	for _, k := range w.keys {
 		if k.db == db && strings.HasPrefix(k.name, request.Prefix) {
-			k.changes = append(k.changes, &change{what: "DELPREFIX", by: entry, from: from, to: to, sure: err == nil})
+			k.changes = append(k.changes, &change{what: "DELPREFIX", by: purgerOf(entry, k), from: from, to: to, sure: err == nil})
 		}
 	}
 	return err == nil
+}
+
+// purgerOf returns the process that has deleted a key for a purge. As for a DEL, that is its owner, and not the node at which
+// the command has entered. w.mu is held.
+func purgerOf(entry *process, k *key) *process {
+	owner := entry.node.View().OwnerID(k.slot)
+	for _, p := range entry.machine.site.running() {
+		if (p.node.ID() == owner) && p.node.Serving(k.slot) {
+			return p
+		}
+	}
+
+	return entry
 }
 
 // purgeAt says a deletion by prefix that enters at a machine.
