@@ -165,17 +165,32 @@ func (t *Topology) writeShards(w *resp.Writer) {
 			w.Int(int64(r.Last))
 		}
 		w.BulkString("nodes")
-		w.Array(1)
-		writeShardNode(w, t.view.Member(rs[0].Owner))
+		replicas := t.shardReplicas(rs[0].First)
+		w.Array(1 + len(replicas))
+		writeShardNode(w, t.view.Member(rs[0].Owner), "master")
+		for _, i := range replicas {
+			writeShardNode(w, t.view.Member(i), "replica")
+		}
 	}
 }
 
-func writeShardNode(w *resp.Writer, m *topology.Member) {
+// shardReplicas returns the members that CLUSTER SHARDS lists behind the owner of a slot.
+// In an unsharded cluster, a client that knew only the owner could ask nobody once that has died.
+// In a sharded one, an owner's slots have different replicas, and a shard cannot say so.
+func (t *Topology) shardReplicas(slot uint16) []int {
+	if !t.view.Unsharded() {
+		return nil
+	}
+
+	return t.view.Successors(nil, slot, t.replicas)
+}
+
+func writeShardNode(w *resp.Writer, m *topology.Member, role string) {
 	pairs := []any{"id", m.ID.String(), "port", int(m.Port), "ip", m.Host, "endpoint", m.Host}
 	if net.ParseIP(m.Host) == nil {
 		pairs = append(pairs, "hostname", m.Host)
 	}
-	writeMap(w, append(pairs, "role", "master", "replication-offset", 0, "health", "online")...)
+	writeMap(w, append(pairs, "role", role, "replication-offset", 0, "health", "online")...)
 }
 
 // nodesText is CLUSTER NODES: a line for each member that clients may know,

@@ -3,6 +3,7 @@ package introspect
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -99,6 +100,40 @@ func TestSlotsCoverEverything(t *testing.T) {
 					t.Fatalf("CLUSTER SHARDS covers %d slots", covered)
 				}
 			})
+		}
+	}
+}
+
+// go-redis reads CLUSTER SHARDS from 9.24 on, and other clients CLUSTER SLOTS.
+func TestBothTablesOfAnUnshardedClusterNameTheReplicas(t *testing.T) {
+	members := topologies[2].members
+	view, err := topology.NewView(topology.Params{Placement: ring.NameOneOwner}, nil, members, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for replicas := range topology.MaxReplicas + 1 {
+		p := NewTopology(view, membership.Snapshot{}, members[0].ID, members[0].Boot, replicas)
+
+		var want []string
+		role := "master"
+		for _, node := range parse(t, p.reply(replyCopies, 3)).Elems[0].Elems[2:] {
+			want = append(want, role+" "+node.Elems[2].Text())
+			role = "replica"
+		}
+
+		var got []string
+		for _, shard := range parse(t, p.reply(replyShards, 3)).Elems {
+			nodes, _ := shard.Find("nodes")
+			for _, node := range nodes.Elems {
+				role, _ := node.Find("role")
+				id, _ := node.Find("id")
+				got = append(got, role.Text()+" "+id.Text())
+			}
+		}
+
+		if (len(got) != 1+replicas) || !slices.Equal(got, want) {
+			t.Errorf("with %d replicas, want the nodes of CLUSTER SLOTS, %q; CLUSTER SHARDS has %q", replicas, want, got)
 		}
 	}
 }
