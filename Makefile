@@ -61,7 +61,7 @@ lint: ## the project's own rules: imports, names, lengths, links
 lint-workflows: ## actionlint on GitHub's workflows
 	@scripts/lint-workflows.sh
 
-lint-js: ## ESLint on the console's new files (needs Node.js 20.19)
+lint-js: ## ESLint on the console's new files (needs Node.js 26)
 	@scripts/lint-js.sh
 
 vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability database

@@ -211,9 +211,9 @@ func TestScanOfAllNodesReturnsEveryKey(t *testing.T) {
 	seen := map[string]bool{}
 	err := g.ForEachMaster(ctx, func(ctx context.Context, c *redis.Client) error {
 		it := c.Scan(ctx, 0, "scan:*", 500).Iterator()
-		for it.Next(ctx) {
+		for key := range it.Vals(ctx) {
 			mu.Lock()
-			seen[it.Val()] = true
+			seen[key] = true
 			mu.Unlock()
 		}
 		return it.Err()

@@ -14,7 +14,7 @@ import (
 )
 
 // ioredisVersion is what the test installs; a newer one is another test.
-const ioredisVersion = "5.8.0"
+const ioredisVersion = "6.2.0"
 
 func ioredis(t *testing.T) string { return npmModule(t, "ioredis", ioredisVersion) }
 

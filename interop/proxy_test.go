@@ -14,7 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
-const nodeRedisVersion = "5.8.2"
+const nodeRedisVersion = "6.4.0"
 
 func startProxy(t *testing.T, addr string, f *cluster, flags ...string) *proc.Process {
 	var g proc.Group
@@ -85,8 +85,8 @@ func goRedisThroughProxy(t *testing.T, addr string) {
 	want(c.MSet(ctx, pairs), "OK")
 	want(c.MGet(ctx, keys...), fmt.Sprint(keys))
 	seen := map[string]bool{}
-	for it := c.Scan(ctx, 0, "", 1000).Iterator(); it.Next(ctx); {
-		seen[it.Val()] = true
+	for key := range c.Scan(ctx, 0, "", 1000).Iterator().Vals(ctx) {
+		seen[key] = true
 	}
 	want(c.Del(ctx, keys...), fmt.Sprint(": ", len(seen)))
 	if err := c.Watch(ctx, func(tx *redis.Tx) error {

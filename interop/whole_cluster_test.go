@@ -104,7 +104,7 @@ func goRedisSweep(t *testing.T, o *redis.ClusterOptions) sweep {
 		var scanned, listed atomic.Int64
 		err := c.ForEachMaster(t.Context(), func(ctx context.Context, node *redis.Client) error {
 			scan := node.Scan(ctx, 0, "*", 100).Iterator()
-			for scan.Next(ctx) {
+			for range scan.Vals(ctx) {
 				scanned.Add(1)
 			}
 			keys, err := node.Keys(ctx, "*").Result()

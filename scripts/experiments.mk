@@ -95,7 +95,7 @@ test-foreign: ## the SDK's tests on clusters of SERVER (redis-server, or a valke
 	RINGCACHE_FOREIGN=$(or $(SERVER),redis-server) go test -tags integration -count=1 -timeout 30m $(TESTFLAGS) ./client
 
 console-test: console build ## the console under faults, with axe (needs npm), and screenshots in bin/console (ONLY=tests)
-	mkdir -p bin/console && cd bin/console && tar -xzf $$(npm pack --silent axe-core@4.14.1) package/axe.min.js
+	mkdir -p bin/console && cd bin/console && tar -xzf $$(npm pack --silent axe-core@4.14.2) package/axe.min.js
 	RINGCACHE_LONG=1 go test -C internal/ops/console/web -count=1 -timeout 30m -v -run='$(ONLY)' . -ringcache $(CURDIR)/bin/ringcache \
 		-screenshots $(CURDIR)/bin/console -axe $(CURDIR)/bin/console/package/axe.min.js
 

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "${1:?name the directory of a package.json}"
 
 if ! command -v npm >/dev/null; then
-    echo "$1 needs Node.js 20.19 or later, with npm" >&2
+    echo "$1 needs Node.js 26 or later, with npm" >&2
     exit 1
 fi
 # npm writes this file last, so it also shows that the installation was complete.

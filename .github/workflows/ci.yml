@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: 60
     # As root on Debian, make installs what the tests need. Docker's default filter forbids io_uring.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --shm-size 2g --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v5

@@ -38,7 +38,7 @@ jobs:
             image: golang:bookworm
     # As in ci.yml.
     container:
-      image: ${{ matrix.image || 'golang:1.26-bookworm' }}
+      image: ${{ matrix.image || 'golang:1.27-bookworm' }}
       options: --init --shm-size 2g --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v5

@@ -56,13 +56,13 @@ func redirectOf(reply resp.Value, from string) (code, addr string) {
 	}
 
 	// Redis writes an IPv6 address without brackets.
-	colon := strings.LastIndexByte(words[2], ':')
-	if colon < 0 {
+	host, port, found := strings.CutLast(words[2], ":")
+	if !found {
 		return "", ""
 	}
 
 	sameHost, _, _ := net.SplitHostPort(from)
-	host := cmp.Or(strings.Trim(words[2][:colon], "[]"), sameHost)
+	host = cmp.Or(strings.Trim(host, "[]"), sameHost)
 
-	return words[0], net.JoinHostPort(host, words[2][colon+1:])
+	return words[0], net.JoinHostPort(host, port)
 }

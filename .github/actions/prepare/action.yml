@@ -10,4 +10,4 @@ runs:
     # Debian 12's Node.js is too old for ESLint.
     - uses: actions/setup-node@v5
       with:
-        node-version: 22
+        node-version: 26

@@ -37,10 +37,10 @@ func roleOf(s *stats.Node) (role string, replicas int, peers []Field) {
 
 // splitAddr gives an IPv6 host without its brackets, as Redis does.
 func splitAddr(addr string) (host, port string) {
-	colon := strings.LastIndexByte(addr, ':')
-	if colon < 0 {
+	host, port, found := strings.CutLast(addr, ":")
+	if !found {
 		return addr, "0"
 	}
 
-	return strings.Trim(addr[:colon], "[]"), addr[colon+1:]
+	return strings.Trim(host, "[]"), port
 }

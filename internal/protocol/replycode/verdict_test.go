@@ -9,8 +9,8 @@ import (
 
 func TestOnlyAServersOwnWordsRepeatAScript(t *testing.T) {
 	for text, want := range map[string]struct{ afterSet, afterScript Verdict }{
-		"MOVED 3999 127.0.0.1:6381": {Moved, Moved},
-		"ASK 3999 ::1:6381":         {Asked, Asked},
+		"MOVED 3999 127.0.0.1:6381":                               {Moved, Moved},
+		"ASK 3999 ::1:6381":                                       {Asked, Asked},
 		"TRYAGAIN Multiple keys request during rehashing of slot": {TryAgain, TryAgain},
 		"TRYAGAIN slot 5 is changing its owner; repeat":           {TryAgain, TryAgain},
 		"LOADING Valkey is loading the dataset in memory":         {Loading, Loading},

@@ -1,6 +1,6 @@
 module frameworks
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/boj/redistore v1.4.1
