@@ -1,4 +1,4 @@
-# Every target works on a fresh Debian machine that has Go. See CONTRIBUTING.md.
+# Every target works on a fresh Debian machine that has Go and Node.js. See CONTRIBUTING.md.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 MAKEFLAGS += --no-print-directory

@@ -17,12 +17,19 @@ needs() { "${@:2}" >/dev/null 2>&1 || { missing+=($1) && required=yes; }; }
 has() { command -v "$@"; }
 has_browser() { has chromium chromium-browser google-chrome || [ -d '/Applications/Google Chrome.app' ]; }
 
+# Debian's Node.js is too old, so it is not installed here.
+get_node='Node.js 26 or later, with npm; get it from https://nodejs.org/en/download'
+has_node() { has npm && node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)'; } >/dev/null 2>&1
+
 wants redis-server has redis-server valkey-server
 wants redis-tools has redis-cli valkey-cli
 case "${1:-}" in
 --race) needs 'gcc libc6-dev' has gcc cc ;;
 --frameworks)
-    needs 'nodejs npm' has npm
+    if ! has_node; then
+        echo "setup: the frameworks need $get_node" >&2
+        exit 1
+    fi
     needs default-jdk-headless has javac
     for package in php-cli php-redis php-memcached php-sqlite3 php-mbstring php-xml php-intl php-symfony-cache php-symfony-lock \
         php-laravel-framework mediawiki python3-django-redis python3-django-cacheops python3-flask-caching python3-limits \
@@ -45,8 +52,7 @@ case "${1:-}" in
     fi
     wants memcached has memcached
     wants libmemcached-tools has memccapable
-    wants nodejs has node
-    wants npm has npm # the tests fetch ioredis and node-redis with it
+    has_node || echo "setup: the tests of JavaScript clients need $get_node" >&2
     wants python3-redis /usr/bin/python3 -c 'import redis.cluster'
     wants python3-pymemcache /usr/bin/python3 -c 'import pymemcache'
     wants 'php-cli php-redis' php --ri redis

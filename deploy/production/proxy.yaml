@@ -12,7 +12,7 @@ profile: production
 on-message-gap: close
 # PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
 pubsub-counts: all
-# Calls outlast a node's pause of 2 s, and still end before go-redis's own 3 s. The price: when a machine dies
+# Calls outlast a node's pause of 2 s, and still end before a client's usual 3 s. The price: when a machine dies
 # silently, a write to it holds a worker of the application for so long. fail-fast: on needs a shorter timeout.
 timeout: 2500ms
 

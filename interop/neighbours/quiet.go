@@ -15,7 +15,7 @@ const (
 	quietCount = 32
 	// visitEvery is the mean time between two calls of a quiet client. Together they leave a proxy calm.
 	visitEvery = 50 * time.Millisecond
-	// quietTimeout is the default of go-redis.
+	// quietTimeout is the default of go-redis before 9.22.
 	quietTimeout = 3 * time.Second
 
 	sessionSize = 300

@@ -53,7 +53,7 @@ func (w *watch) close() {
 
 // slotsOf returns how many slots a witness shows with a machine.
 func (w *watch) slotsOf(ctx context.Context, witness, machine int) (count int, err error) {
-	//lint:ignore SA1019 it is the table by which go-redis itself routes
+	//lint:ignore SA1019 many clients route by this table
 	table, err := w.nodes[witness].ClusterSlots(ctx).Result()
 	for _, r := range table {
 		if (len(r.Nodes) > 0) && (r.Nodes[0].Addr == nodeAddr(machine)) {

@@ -104,7 +104,7 @@ func TestSlotsCoverEverything(t *testing.T) {
 	}
 }
 
-// go-redis reads CLUSTER SHARDS from 9.24 on, and other clients CLUSTER SLOTS.
+// go-redis reads CLUSTER SHARDS from 9.24 on, and many other clients CLUSTER SLOTS.
 func TestBothTablesOfAnUnshardedClusterNameTheReplicas(t *testing.T) {
 	members := topologies[2].members
 	view, err := topology.NewView(topology.Params{Placement: ring.NameOneOwner}, nil, members, nil)
