@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 // TestFieldsAgainstBigIntegers holds reading, writing and overflow of bit fields
@@ -139,7 +140,13 @@ func TestLCSLimit(t *testing.T) {
 func TestBitAllocates(t *testing.T) {
 	l := newLocal(t, engine.Options{})
 	l.line("SETBIT a 1000 1")
-	for _, line := range []string{"GETBIT a 7", "SETBIT a 8 1", "SETBIT a 8 0", "BITCOUNT a", "BITPOS a 1", "BITFIELD_RO a GET u8 0", "BITOP OR b a a"} {
+
+	lines := []string{"GETBIT a 7", "SETBIT a 8 1", "SETBIT a 8 0", "BITCOUNT a", "BITPOS a 1", "BITFIELD_RO a GET u8 0"}
+	if !racetest.Enabled { // BITOP takes its buffer from a sync.Pool, whose items the detector drops at random
+		lines = append(lines, "BITOP OR b a a")
+	}
+
+	for _, line := range lines {
 		args := parseLine(line)
 		l.do(args...)
 		if n := testing.AllocsPerRun(100, func() { l.do(args...) }); n != 0 {
