@@ -14,7 +14,7 @@ const MaxBatch = 128
 type Transfer struct {
 	FD    int32
 	Buf   []byte        // not empty; for a ring, not on a stack
-	N     int           // bytes moved; a receive of 0 without Errno is the end
+	N     int           // bytes moved, 0 with any Errno; a receive of 0 without Errno is the end
 	Errno syscall.Errno // EAGAIN: nothing to do now
 }
 

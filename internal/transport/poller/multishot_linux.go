@@ -206,8 +206,7 @@ func (m *Multishot) Next() (Received, bool) {
 		case r.user == tagPoll:
 			m.polling = false
 		case r.user < MaxBatch:
-			t := &m.sends[r.user]
-			t.N, t.Errno = int(max(r.res, 0)), unix.Errno(max(-r.res, 0))
+			m.sends[r.user].end(r.res)
 		}
 	}
 }

@@ -240,17 +240,18 @@ func (u *Uring) reap(ts []Transfer) (n int) {
 	head, tail := *u.cqHead, atomic.LoadUint32(u.cqTail)
 	for ; head != tail; head++ {
 		r := &u.results[head&u.resMask]
-		t := &ts[r.user]
-		t.Errno = 0
-		if r.res >= 0 {
-			t.N = int(r.res)
-		} else {
-			t.Errno = syscall.Errno(-r.res)
-		}
+		ts[r.user].end(r.res)
 		n++
 	}
 	atomic.StoreUint32(u.cqHead, head)
 	return n
+}
+
+// end takes the result of a ring: a count of bytes, or a negative errno. It always sets N, because a send
+// counts as complete until it has a result.
+func (t *Transfer) end(result int32) {
+	t.N = int(max(result, 0))
+	t.Errno = syscall.Errno(max(-result, 0))
 }
 
 func (u *Uring) Close() { u.close() }

@@ -30,6 +30,58 @@ func TestUringAsPlainCalls(t *testing.T) {
 	}
 }
 
+func TestASendThatFailsHasMovedNoBytes(t *testing.T) {
+	ring, err := OpenUring()
+	if err != nil {
+		t.Skip(err)
+	}
+	defer ring.Close()
+
+	for _, io := range []IO{Plain{}, ring} {
+		want := []Transfer{{Errno: unix.EAGAIN}, {N: len("reply")}, {Errno: unix.EPIPE}}
+		sends := make([]Transfer, len(want))
+		for i := range sends {
+			sends[i] = Transfer{FD: socketThatGives(t, want[i].Errno), Buf: []byte("reply")}
+		}
+
+		io.Send(sends)
+
+		for i, got := range sends {
+			if (got.N != want[i].N) || (got.Errno != want[i].Errno) {
+				t.Errorf("%T: send %d has moved %d bytes with errno %d, want %d with %d", io, i, got.N, got.Errno, want[i].N, want[i].Errno)
+			}
+		}
+	}
+}
+
+// socketThatGives returns a socket whose next send ends with EAGAIN, with EPIPE, or else well.
+func socketThatGives(t *testing.T, errno unix.Errno) int32 {
+	t.Helper()
+
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		unix.Close(pair[0])
+		unix.Close(pair[1])
+	})
+
+	switch errno {
+	case unix.EAGAIN:
+		filler := Transfer{FD: int32(pair[0]), Buf: make([]byte, 64<<10)}
+		for filler.Errno == 0 {
+			filler.Send()
+		}
+	case unix.EPIPE:
+		if err := unix.Shutdown(pair[0], unix.SHUT_WR); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	return int32(pair[0])
+}
+
 // exchange sends and receives through n pairs of sockets, in all ways that a
 // transfer may end, and tells what became of it.
 func exchange(t *testing.T, io IO, n, round int) string {
