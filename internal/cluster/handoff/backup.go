@@ -3,6 +3,8 @@ package handoff
 import (
 	"slices"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // While a slot moves, the entries that have not been fetched are only at the giver. So the third node
@@ -17,7 +19,7 @@ import (
 // giver, they are an orphan (orphan.go).
 
 const (
-	// lastChangesWait is how long a taker's claim waits for the end of the giver's stream.
+	// lastChangesWait is how long a taker's claim waits for the end of the giver's stream, if the backup is of no use without it.
 	lastChangesWait = 2 * time.Second
 	// rescueWithin is how long a backup whose giver has vanished waits to be fetched from.
 	rescueWithin = 30 * time.Second
@@ -177,6 +179,26 @@ func (b *Barrier) backupOf(slot uint16, part *reported) Export {
 	return offered
 }
 
+// withoutBackedUp leaves the slots out of Ask.Pull whose imports rely on a backup at the member. After its giver's death,
+// the member cannot tell that the slot has been opened. It would export the backup as copies, which a served slot declines.
+func withoutBackedUp(b *Barrier, pull []Range, member topology.NodeID) []Range {
+	if b.o.Moves == nil {
+		return pull
+	}
+
+	slots := SetOf(pull)
+	for slot := range SlotsOf(pull) {
+		if !b.slots.Serving(slot) {
+			continue
+		}
+		if holder, _ := b.o.Moves.BackupOf(slot); holder.ID == member {
+			slots.Remove(slot)
+		}
+	}
+
+	return slots.Ranges()
+}
+
 // rescues tells whether a backup is all that is left of entries which its taker still wants.
 func (b *Barrier) rescues(slot uint16) bool {
 	k, known := b.backups[slot]
@@ -254,7 +276,9 @@ func (b *Barrier) claimBackup(taker Peer, slot uint16) string {
 	case !known || !k.isFor(taker) || b.copies.sender(slot) != k.giver:
 	case k.complete || b.rescues(slot):
 		b.reserve(slot, taker, true)
-	case b.now().Sub(k.since) < lastChangesWait:
+	case b.trusts(k) || (b.now().Sub(k.since) < lastChangesWait):
+		// A giver that owes its last word for longer has probably failed, and the taker may hear of that first.
+		// So a backup that could replace it stays until that word, the giver's death or the end of the import.
 		return "the last changes of the previous owner are on their way"
 	}
 

@@ -38,6 +38,8 @@ type Moves interface {
 	NoteOrigin(slot uint16, o Origin)
 	// Unfetched returns the imports of a slot since then that have not brought all entries; self is this process.
 	Unfetched(slot uint16, self uint64) []reconcile.Unfetched
+	// BackupOf returns who has a backup for the import of a slot, and whether that has replaced its giver; zero: nobody.
+	BackupOf(slot uint16) (holder Peer, inUse bool)
 	// StandBy lets processes fetch the copies of a slot, should they ever ask; nil: nobody.
 	StandBy(slot uint16, to []Export)
 }

@@ -397,6 +397,13 @@ func (t *target) openSlot(w *writer, slot uint16, rank int64, interim bool) bool
 		return false
 	}
 
+	// The receiver may not know yet that its backup is all that is left, and a reset would drop it.
+	if origins := t.s.o.Origins; origins != nil {
+		if holder, inUse := origins.BackupOf(slot); inUse && (holder == t.peer) {
+			return false
+		}
+	}
+
 	w.b.add(recordReset, slot, rank)
 
 	return true

@@ -87,6 +87,19 @@ func (t *Transfer) turnToBackup(w *Window, gone func(handoff.Peer) bool) bool {
 	return true
 }
 
+// BackupOf implements handoff.Moves.
+func (t *Transfer) BackupOf(slot uint16) (holder handoff.Peer, inUse bool) {
+	w := t.Window(slot)
+	switch {
+	case w == nil:
+		return handoff.Peer{}, false
+	case w.rescueAsk != 0:
+		return w.From.Peer, true
+	}
+
+	return w.Backup.Peer, false
+}
+
 // DeclineBackup implements Slots.
 func (t *Transfer) DeclineBackup(slot uint16, offer handoff.Export, ask uint64) {
 	t.mu.Lock()

@@ -3,6 +3,30 @@ package simulator
 // moveMutants are the faults that show only if a machine fails in the middle of a move.
 var moveMutants = []mutant{
 	{
+		name:  "a taker's claim displaces the backup of a giver that owes its last word",
+		file:  "handoff/backup.go",
+		right: "case b.trusts(k) || (",
+		wrong: "case (",
+		pkg:   "../testkit/clustertest",
+		test:  "TestBackupsReplaceAGiverWhoeverHearsOfItsDeathFirst",
+	},
+	{
+		name:    "a taker asks for the backup that it fetches from as for copies",
+		file:    "handoff/backup.go",
+		right:   "holder.ID == member {",
+		wrong:   "(holder.ID == member) && false {",
+		script:  "giver-freezes-before-its-last-word",
+		finding: "lost",
+	},
+	{
+		name:  "a taker resets the backup that it fetches from",
+		file:  "replica/batch.go",
+		right: "inUse && (holder == t.peer)",
+		wrong: "inUse && (holder == t.peer) && false",
+		pkg:   "../testkit/clustertest",
+		test:  "TestBackupsReplaceAGiverWhoeverHearsOfItsDeathFirst",
+	},
+	{
 		name:    "copies give way to an owner that had not fetched them",
 		file:    "reconcile/yield.go",
 		right:   "b.unfinishedOriginal(g, branches); u != nil",

@@ -19,6 +19,7 @@ var (
 	script    = flag.String("script", "", "run the script in this file instead")
 	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long to shrink each failing run")
 	goOn      = flag.Bool("go-on", false, "search on after a finding")
+	onlyAct   = flag.String("only", "", "search only those seeds that draw this act, such as stumble")
 	trace     = flag.Bool("trace", false, "print the acts and the nodes' logs")
 )
 
@@ -63,7 +64,11 @@ func TestSearch(t *testing.T) {
 	case *script != "":
 		try(*script, load(t, *script))
 	case *searchFor > 0:
-		search(t, trySeed)
+		search(t, func(seed uint64) {
+			if (*onlyAct == "") || slices.ContainsFunc(Draw(seed), func(a Act) bool { return a.Verb == *onlyAct }) {
+				trySeed(seed)
+			}
+		})
 		fmt.Print(&sum)
 	case *firstSeed != 0:
 		trySeed(*firstSeed)

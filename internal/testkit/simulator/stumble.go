@@ -25,6 +25,11 @@ const (
 	byOneWay = "oneway"
 	// stumbledImports counts the faults that have met a node with entries still to fetch.
 	stumbledImports = "faults in an import"
+
+	// With upsetLastWord, the giver's copies lag by lastWordLag. So it fails after its agreement has reached
+	// the taker, and before the holders of its backups have heard that it has sent all changes.
+	upsetLastWord = "lastword"
+	lastWordLag   = 900 * time.Millisecond
 )
 
 // stumbling is the act stumble. The victim of its absence is the machine that fails, which need not be the one that moves.
@@ -162,6 +167,12 @@ func (x *stumbling) beginMove() {
 		defer w.awaitLostAgreement(p)
 	}
 
+	var lagging []*process
+	if x.options["upset"] == upsetLastWord {
+		lagging = w.responsive([]string{giver})
+		w.delayCopies(lagging, "", lastWordLag)
+	}
+
 	switch in {
 	case inRemoval:
 		w.drain(mover)
@@ -175,7 +186,21 @@ func (x *stumbling) beginMove() {
 		w.awaitStep(x.mover, step)
 	}
 
+	for _, p := range lagging {
+		w.awaitExport(p)
+	}
+
 	pass(w.duration(x.options["after"], 0))
+}
+
+// awaitExport waits until a giver has agreed to a step. One whose step has no entries may never do so.
+func (w *world) awaitExport(giver *process) {
+	for end := time.Now().Add(time.Second); time.Now().Before(end); pass(200 * time.Microsecond) {
+		if giver.node.Barrier().Counts().Exported > 0 {
+			w.count(upsetReturns)
+			return
+		}
+	}
 }
 
 // limitDrains sets the timeout of the drains that begin from now on; 0 is the default.
@@ -294,6 +319,11 @@ func (d *author) drawStumbles() {
 	upset := ""
 	if lasts.Milliseconds()%2 == 0 {
 		upset = "upset=agreement"
+	}
+
+	givesSlots := (victim == mover) == (in == inDrain)
+	if (upset == "") && givesSlots {
+		upset = "upset=" + upsetLastWord
 	}
 
 	// Likewise. A node that is cut off in its drain ends by itself after half a minute, and its supervisor starts it again.

@@ -1,0 +1,103 @@
+package clustertest
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+)
+
+// mutedCopies is a connection whose batches of copies vanish once it is muted.
+type mutedCopies struct {
+	net.Conn
+	muted *atomic.Bool
+}
+
+func (c mutedCopies) Write(b []byte) (int, error) {
+	if c.muted.Load() && bytes.Contains(b, []byte("RC.COPIES")) {
+		return len(b), nil
+	}
+
+	return c.Conn.Write(b)
+}
+
+// addMutableGiver adds the node a to a cluster from slowlyMoving. The result stops its copies.
+func addMutableGiver(t *testing.T, s *Sim) *atomic.Bool {
+	muted := new(atomic.Bool)
+	giver := s.Open("a", func(o *node.Options) {
+		o.Replicas = 1
+		dial := o.Dialer
+		o.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+			c, err := dial(ctx, addr)
+			if err != nil {
+				return nil, err
+			}
+
+			return mutedCopies{c, muted}, nil
+		}
+	}, "b:7001")
+
+	if err := giver.Node.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	return muted
+}
+
+// A giver fails just after it has agreed, and members hear of that at different times. Until the taker has
+// fetched them, its keys are only in the backups.
+func TestBackupsReplaceAGiverWhoeverHearsOfItsDeathFirst(t *testing.T) {
+	holders := []string{"b", "c", "d"}
+	taker := []string{"e"}
+
+	for name, c := range map[string]struct {
+		first, then   []string
+		losesLastWord bool
+		purges        bool // the taker then cannot claim a backup, and begins its copies from nothing
+	}{
+		"the taker, without a last word":   {first: taker, then: holders, losesLastWord: true},
+		"the holders, without a last word": {first: holders, then: taker, losesLastWord: true},
+		"the taker, after a purge":         {first: taker, then: holders, purges: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				keys := slowlyMoving(t, s, "keep", holders...)
+				muted := addMutableGiver(t, s)
+				hurry(s)
+				pass(10 * time.Second)
+				copied(t, s, 1, "a", "b", "c", "d")
+
+				muted.Store(c.losesLastWord)
+				joiner := openReplica(t, s, 1, "e", "b")
+				joiner.Node.Transfer().SetPaused(true)
+				pass(500 * time.Millisecond)
+				if c.purges {
+					s.Do("e", "DELPREFIX", "nothing:")
+				}
+				pass(3 * time.Second)
+
+				s.Kill("a")
+				buryAt := func(names []string) {
+					for _, at := range names {
+						s.Rumours.Bury(s.ID(at), s.ID("a"))
+					}
+				}
+
+				buryAt(c.first)
+				pass(2 * time.Second)
+				buryAt(c.then)
+				pass(time.Second)
+
+				joiner.Node.Transfer().SetPaused(false)
+				hurry(s)
+				pass(8 * time.Second)
+				keys.check()
+				copied(t, s, 1, "b", "c", "d", "e")
+			})
+		})
+	}
+}
