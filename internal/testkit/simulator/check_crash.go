@@ -269,7 +269,14 @@ func (w *world) missedByEdit(k *key, c *change) bool {
 
 // copiedBy returns when a change has reached copies that are in place. A lag holds up each write to the connection,
 // and three may come before its own: posted batches, the batch whose answer the sender awaits, and a heartbeat.
-func (c *change) copiedBy() time.Time { return c.to.Add(copiesLag + 4*c.lag) }
+// So may all batches of a job.
+func (c *change) copiedBy() time.Time {
+	if c.lag == 0 {
+		return c.to.Add(copiesLag)
+	}
+
+	return maxTime(c.to, c.backlog).Add(copiesLag + 4*c.lag)
+}
 
 // excuseExit is excuseAge for the crashes of a site.
 func (w *world) excuseExit(c *change, read *call) excuse {

@@ -75,6 +75,7 @@ type change struct {
 	pair     string        // the first of the two fields that it wrote in a collection; "": it concerns all
 	routed   bool          // by has served the key's slot
 	lag      time.Duration // of the copies that by sent
+	backlog  time.Time     // of by
 
 	// Of a new TTL. extends: it is certainly no shorter than the one before. contested: it may be no shorter than
 	// the one that its node knew, which had missed a write or a renewal. Those outrank it, or have the later deadline.
@@ -125,7 +126,7 @@ func (w *world) record(op operation) {
 	}
 	k := op.key
 	c := &change{what: op.args[0], value: op.value, by: op.by, from: op.from, to: op.to, sure: op.ok(), ttl: op.ttl,
-		pair: op.pair, routed: true, lag: time.Duration(op.by.lag.Load())}
+		pair: op.pair, routed: true, lag: time.Duration(op.by.lag.Load()), backlog: op.by.backlog}
 	switch op.verb {
 	case opRenew:
 		w.recordRenewal(op, c)

@@ -8,6 +8,10 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
+// jobWrites is how many writes to a holder's connection a job may take. Whatever its size, a queue keeps eight
+// batches of it, and the sender asks for an answer to each.
+const jobWrites = 16
+
 // job stores and deletes so many keys at one node, at once. They lie in the slots of the keys that are checked,
 // so if the queue of a slow holder overflows, that may cost their neighbours.
 func (w *world) job(a Act) bool {
@@ -30,6 +34,7 @@ func (w *world) job(a Act) bool {
 	keys := w.number(a.Words[1], 0)
 	w.mu.Lock()
 	entry.lastJob = time.Now()
+	entry.backlog = entry.lastJob.Add(jobWrites * time.Duration(entry.lag.Load()))
 	w.noteBurst(entry, keys)
 	w.mu.Unlock()
 

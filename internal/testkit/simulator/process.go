@@ -70,8 +70,9 @@ type process struct {
 	standing
 
 	lastJob     time.Time
-	savedBehind bool // see noteSave
-	toldAlone   bool // see noteLoneStop
+	backlog     time.Time // until when a lag may hold the copies of that job up
+	savedBehind bool      // see noteSave
+	toldAlone   bool      // see noteLoneStop
 }
 
 func (p *process) String() string { return p.host }
