@@ -88,6 +88,9 @@ func (b *Barrier) findOrigin(slot uint16, parts []reported, branches []reconcile
 		if o.Merged {
 			o.listDifferences(branches, results, i)
 		}
+		if o.Told {
+			b.claiming()
+		}
 		b.noteOrigin(slot, o)
 
 		return

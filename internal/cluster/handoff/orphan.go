@@ -117,13 +117,16 @@ func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
 		}
 	}
 
+	// The holder may have served the slot long ago. The branch here must not pass for a later state of its backup.
+	holder := reconcile.Term{Process: all.orphan.Peer.Process()}
 	if own := b.history[slot]; own != nil {
 		giver = termBeyond(own, giver)
+		holder = termBeyond(own, reconcile.Term{Process: holder.Process, Ask: 1})
 	}
 
 	part := reported{from: all.orphan.Export}
 	part.Slot = slot
-	part.History = reconcile.Copies(giver, b.millis()).HeldBy(reconcile.Term{Process: all.orphan.Peer.Process()})
+	part.History = reconcile.Copies(giver, b.millis()).HeldBy(holder)
 	part.After = b.roster.Finished()
 	part.Roster = b.roster
 	part.Entries = 1                                         // the holder does not say how many

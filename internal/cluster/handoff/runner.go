@@ -101,6 +101,7 @@ func NewRunner(o RunnerOptions) *Runner {
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
+	r.b.claiming = r.rec.Claim
 	r.b.awaiting = r.rec.AwaitSaver
 	r.b.o = o
 	r.rec.Seek(o.Seeds)

@@ -217,6 +217,10 @@ func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []R
 		f.keepBeyondDoubt(b)
 		f.Rules.add(RuleUnlistedFile)
 	}
+
+	if !f.Drop && !f.Unsure && b.hidesHostInVain(branches) {
+		b.Unverified = Unverified{}
+	}
 }
 
 // soundFrom returns from when the writes of b are clearly later than all unknown changes.

@@ -130,6 +130,14 @@ func givesWay(now int64, b *Branch, branches []Branch) bool {
 	})
 }
 
+// hidesHostInVain tells whether b is from the file of a newcomer without other nodes, and meets entries that its host is serving.
+// That file has nobody to wait for, but it counts as verified only a moment later, and would hide those entries until then.
+func (b *Branch) hidesHostInVain(branches []Branch) bool {
+	serves := func(o Branch) bool { return o.Live && (o.Entries > 0) && b.isNewTo(&o) }
+
+	return !b.Brought.Several && slices.ContainsFunc(branches, serves)
+}
+
 // giveWay lets the entries of b go that are in doubt. What clients have written since is the host's.
 func (f *Result) giveWay(b *Branch) {
 	f.keepOnly(b, max(b.doubtedBefore(), b.Restored), false)

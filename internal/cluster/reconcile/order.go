@@ -143,12 +143,31 @@ func (b *Branch) followsFile(other *Branch) bool {
 	return other.Stored && b.follows(other.filed().Ending, other.stop())
 }
 
+// followsFileThrough is followsFile, also by way of other files. When nodes save one after the other, a slot passes from
+// each to the next, and its last branch knows only of the stop before it.
+func (b *Branch) followsFileThrough(other *Branch, branches []Branch) bool {
+	chain := []*Branch{b}
+	for i := 0; i < len(chain); i++ {
+		if chain[i].followsFile(other) {
+			return true
+		}
+
+		for j := range branches {
+			if earlier := &branches[j]; !slices.Contains(chain, earlier) && chain[i].followsFile(earlier) {
+				chain = append(chain, earlier)
+			}
+		}
+	}
+
+	return false
+}
+
 // followsLoss tells whether only warm files name a vanished holder, and b follows them all.
 func (b *Branch) followsLoss(holder uint64, branches []Branch) (follows bool) {
 	for j := range branches {
 		o := &branches[j]
 		if i := o.gapOf(holder); i >= 0 && o != b {
-			if !b.followsFile(o) && o.Gaps[i].At > b.followsUntil(o) {
+			if !b.followsFileThrough(o, branches) && o.Gaps[i].At > b.followsUntil(o) {
 				return false
 			}
 			follows = true

@@ -175,6 +175,39 @@ func TestLaterWritesWereWithheldWithAFile(t *testing.T) {
 	}
 }
 
+// Processes 10, 20 and 30 have saved one after the other, and each had taken the slot over from the one before.
+func TestACrashBeforeTheFirstOfSeveralSavesWithholdsNoLaterFile(t *testing.T) {
+	const crashed = 5
+
+	file := func(process uint64, gap Gap, members ...uint64) Branch {
+		b := Branch{Entries: 2, Stored: true, Roster: &Roster{Last: Stop{Process: process, Members: members, Quiet: true}}}
+		b.Born = gap.At
+		b.Restored = 9000
+		b.Terms = []Term{Final(process)}
+		b.Gaps = []Gap{gap}
+
+		return b
+	}
+
+	for name, c := range map[string]struct {
+		membersOfSecond []uint64
+		doubted         bool
+	}{
+		"each was a member of the one before": {membersOfSecond: []uint64{30}},
+		"the last was apart from the second":  {doubted: true},
+	} {
+		first := file(10, Gap{Holder: Term{crashed, 1}, At: 100, Successor: 10}, 20)
+		second := file(20, Gap{Holder: Term{10, 1}, At: 5000, Copied: true, Successor: 20}, c.membersOfSecond...)
+		last := file(30, Gap{Holder: Term{20, 1}, At: 7000, Copied: true, Successor: 30})
+		last.Changes.Keys = setAt(7, 8000)
+
+		h, _ := Merge(10_000, []Branch{first, second, last}, nil)
+		if doubted := h.Gaps[h.gapOf(crashed)].Due != 0; doubted != c.doubted {
+			t.Errorf("%s: the crash puts entries in doubt: %v; want %v", name, doubted, c.doubted)
+		}
+	}
+}
+
 // TestDeleteInAFileMissedOlderEntries: process 10 has deleted key 7. Ours waits for its file with entries from
 // an earlier one, which seem later because their clock was set back.
 func TestDeleteInAFileMissedOlderEntries(t *testing.T) {

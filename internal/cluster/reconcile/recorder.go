@@ -17,6 +17,8 @@ const (
 	leftFor = int64(10 * time.Minute / time.Millisecond)
 	// linger follows the last return, and the moves after it: branches are merged by then.
 	linger = int64(30 * time.Second / time.Millisecond)
+	// claimedWithin is for slots whose giver has kept a reserve. By then its stream has begun, or a member is suspected.
+	claimedWithin = int64(5 * time.Second / time.Millisecond)
 	// recent is what a full log keeps when it makes room for a new absence.
 	recent = int64(time.Minute / time.Millisecond)
 	// trimEvery is how often the log is rid of what is not needed. That walks all of it, and finds
@@ -61,6 +63,7 @@ type Recorder struct {
 	suspect bool
 	doubts  bool  // some slot fades
 	loan    int64 // until when a node may keep entries that it has lent to this one
+	claims  int64 // until when a reserve may wait for this node's claim
 	until   int64 // the end of lingering
 	trimmed int64
 	// founding says that nothing but its start without seeds has made this node list changes. The bound of a lone
@@ -202,6 +205,13 @@ func (r *Recorder) Borrow() {
 	r.loan = now + leftFor
 }
 
+// Claim has changes listed until the copies of slots that have just arrived are fed. An import lists only while it lasts,
+// and a stream knows what its copies lack only once it has begun. A reserve that took over in between would undo deletes.
+func (r *Recorder) Claim() {
+	r.claims = r.log.Now() + claimedWithin
+	r.log.ListChanges(true)
+}
+
 // Moving says that slots have yet to come or go. A member that is back may need minutes for its own, and
 // their entries are judged by the list. So one that is being kept goes on; none begins.
 func (r *Recorder) Moving() {
@@ -243,6 +253,9 @@ func (r *Recorder) Tick(since int64) {
 		r.until = now + linger
 	case lone:
 		r.until, r.trimmed = 0, 0
+	}
+	if now < r.claims {
+		return // the list is on, and must not be trimmed
 	}
 	if now < r.until && since == 0 && (r.founding || r.unsought()) {
 		r.log.ListUntil(loneChanges) // a bulk load passes that many times over between two ticks

@@ -94,6 +94,30 @@ func TestRecorder(t *testing.T) {
 	}
 }
 
+func TestChangesAreListedOnlyBrieflyForAClaim(t *testing.T) {
+	log := &fakeLog{now: 1000}
+	r := NewRecorder(log, true)
+	r.Members(map[topology.NodeID]bool{{1}: true, {2}: true})
+	log.now += 2 * linger
+	r.Tick(0)
+
+	r.Claim()
+	trims := log.trims
+	log.now += claimedWithin - 1
+	r.Moving()
+	r.Tick(0)
+	if !log.on || (log.trims != trims) {
+		t.Fatalf("before the claim is due, the list is on: %v, and was trimmed %d times; want it on and whole", log.on, log.trims-trims)
+	}
+
+	log.now++
+	r.Moving()
+	r.Tick(0)
+	if log.on {
+		t.Error("the list stays on after the claim, while slots move; want it off")
+	}
+}
+
 func TestIdleNodeKeptWalkingItsChangeLog(t *testing.T) {
 	l := &fakeLog{now: 1e12}
 	r := NewRecorder(l, true)

@@ -224,6 +224,9 @@ func (w *Watch) hearWitness(ctx context.Context, conn *respclient.Conn, m topolo
 	switch says := w.askTenure(ctx, conn, since); {
 	case says == placeUnknown:
 		return placeUnknown
+	case says == placeKept && w.tenures.metAfter(m.ID, since):
+		// It was not there. If it objected to a recheck, the survivor of two would drop the copies that are about to take over.
+		return placeUnknown
 	case says == placeKept && w.hasKept(m, since):
 		return placeKept
 	case says == placeKept && isSameProcess(conn, m): // a later process knows nothing of the cut

@@ -15,8 +15,9 @@ import (
 // tenures remembers which processes this node has done without.
 type tenures struct {
 	mu      sync.Mutex
-	lastOut map[handoff.Peer]time.Time // when each left the View or, if it is back, returned
-	split   time.Time                  // when a member was last dropped that may be running still
+	lastOut map[handoff.Peer]time.Time    // when each left the View or, if it is back, returned
+	metAt   map[topology.NodeID]time.Time // when each member came that had not been one before
+	split   time.Time                     // when a member was last dropped that may be running still
 }
 
 // note follows a change of the View, and must precede its publication.
@@ -26,6 +27,7 @@ func (t *tenures) note(old, next *topology.View, members []membership.Peer, now 
 
 	if t.lastOut == nil {
 		t.lastOut = map[handoff.Peer]time.Time{}
+		t.metAt = map[topology.NodeID]time.Time{}
 	}
 
 	for _, m := range old.Members() {
@@ -34,6 +36,7 @@ func (t *tenures) note(old, next *topology.View, members []membership.Peer, now 
 		}
 
 		t.lastOut[handoff.Peer{ID: m.ID, Boot: m.Boot}] = now
+		delete(t.metAt, m.ID)
 		if slices.ContainsFunc(members, func(p membership.Peer) bool { return p.ID == m.ID && !p.Refused }) {
 			t.split = now
 		}
@@ -41,8 +44,12 @@ func (t *tenures) note(old, next *topology.View, members []membership.Peer, now 
 
 	for _, m := range next.Members() {
 		process := handoff.Peer{ID: m.ID, Boot: m.Boot}
-		if _, was := old.Index(m.ID); !was && !t.lastOut[process].IsZero() {
+		switch _, was := old.Index(m.ID); {
+		case was:
+		case !t.lastOut[process].IsZero():
 			t.lastOut[process] = now
+		case !t.wasOut(m.ID):
+			t.metAt[m.ID] = now
 		}
 	}
 
@@ -64,6 +71,14 @@ func (t *tenures) of(member handoff.Peer, now time.Time) int64 {
 	return math.MaxInt64
 }
 
+// metAfter tells whether a member has joined for the first time after a time.
+func (t *tenures) metAfter(id topology.NodeID, since time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return t.metAt[id].After(since)
+}
+
 // Tenure is this node's answer as a witness: for how many ms a member has been one without a break.
 func (w *Watch) Tenure(member handoff.Peer) int64 { return w.tenures.of(member, w.now()) }
 
@@ -77,6 +92,11 @@ func (w *Watch) HasLeft(id topology.NodeID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	return t.wasOut(id)
+}
+
+// wasOut tells whether any process of a node has left the View. mu is held.
+func (t *tenures) wasOut(id topology.NodeID) bool {
 	for process := range t.lastOut {
 		if process.ID == id {
 			return true

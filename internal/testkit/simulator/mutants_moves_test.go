@@ -3,6 +3,46 @@ package simulator
 // moveMutants are the faults that show only if a machine fails in the middle of a move.
 var moveMutants = []mutant{
 	{
+		name:    "a file passes for a later state of the backup at an earlier holder",
+		file:    "handoff/orphan.go",
+		right:   "holder = termBeyond(own, reconcile.Term{Process: holder.Process, Ask: 1})",
+		wrong:   "",
+		script:  "backup-at-an-earlier-holder",
+		finding: "lost",
+	},
+	{
+		name:    "nothing lists changes between an import and its claim",
+		file:    "handoff/origin.go",
+		right:   "b.claiming()",
+		wrong:   "",
+		script:  "delete-just-after-a-slot-arrives",
+		finding: "old",
+	},
+	{
+		name:    "a member that has joined since is a witness of a cut",
+		file:    "../node/replacement/poll.go",
+		right:   "w.tenures.metAfter(m.ID, since)",
+		wrong:   "false",
+		script:  "test-node-joins-during-a-silent-death",
+		finding: "lost",
+	},
+	{
+		name:    "the file of a lone test node hides the entries of its host",
+		file:    "reconcile/merge.go",
+		right:   "b.hidesHostInVain(branches)",
+		wrong:   "false",
+		script:  "test-node-joins-a-busy-cluster",
+		finding: "lost",
+	},
+	{
+		name:  "a file follows only the stop just before it",
+		file:  "reconcile/order.go",
+		right: "!b.followsFileThrough(o, branches)",
+		wrong: "!b.followsFile(o)",
+		pkg:   "reconcile",
+		test:  "TestACrashBeforeTheFirstOfSeveralSavesWithholdsNoLaterFile",
+	},
+	{
 		name:  "a taker's claim displaces the backup of a giver that owes its last word",
 		file:  "handoff/backup.go",
 		right: "case b.trusts(k) || (",

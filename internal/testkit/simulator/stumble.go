@@ -26,10 +26,10 @@ const (
 	// stumbledImports counts the faults that have met a node with entries still to fetch.
 	stumbledImports = "faults in an import"
 
-	// With upsetLastWord, the giver's copies lag by lastWordLag. So it fails after its agreement has reached
-	// the taker, and before the holders of its backups have heard that it has sent all changes.
-	upsetLastWord = "lastword"
-	lastWordLag   = 900 * time.Millisecond
+	// With upsetStreams, the victim's copies lag by streamsLag throughout the move. A giver then fails before its backups
+	// have heard that it has sent all changes, and a taker before it has claimed its reserves.
+	upsetStreams = "streams"
+	streamsLag   = 900 * time.Millisecond
 )
 
 // stumbling is the act stumble. The victim of its absence is the machine that fails, which need not be the one that moves.
@@ -153,9 +153,11 @@ func (x *stumbling) beginMove() {
 		giver = x.others[0]
 	}
 
-	// Lost agreements keep a join from its next step. A minute of that, which ends the reserves, would be a fault of its own.
-	upset := x.options["upset"] == "agreement"
-	if upset && !drains && (x.victim == x.mover) && (step > 1) {
+	// Lost agreements keep a join from its next step. A minute of that, which ends the reserves, is a fault of its own,
+	// so only scripts ask for all agreements from the start.
+	once := x.options["upset"] == "agreement"
+	upset := once || (x.options["upset"] == "agreements")
+	if once && !drains && (step > 1) {
 		w.start(mover)
 		w.awaitStep(x.mover, step)
 	}
@@ -167,11 +169,7 @@ func (x *stumbling) beginMove() {
 		defer w.awaitLostAgreement(p)
 	}
 
-	var lagging []*process
-	if x.options["upset"] == upsetLastWord {
-		lagging = w.responsive([]string{giver})
-		w.delayCopies(lagging, "", lastWordLag)
-	}
+	x.upsetStreams()
 
 	switch in {
 	case inRemoval:
@@ -183,14 +181,24 @@ func (x *stumbling) beginMove() {
 		w.limitDrains(0)
 	default:
 		w.start(mover)
+		x.upsetStreams() // the victim may be the one that has started
 		w.awaitStep(x.mover, step)
 	}
 
-	for _, p := range lagging {
-		w.awaitExport(p)
+	if x.options["upset"] == upsetStreams {
+		for _, p := range w.responsive([]string{giver}) {
+			w.awaitExport(p)
+		}
 	}
 
 	pass(w.duration(x.options["after"], 0))
+}
+
+// upsetStreams does nothing unless the act asks for it.
+func (x *stumbling) upsetStreams() {
+	if x.options["upset"] == upsetStreams {
+		x.w.delayCopies(x.w.processes([]string{x.victim.name}), "", streamsLag)
+	}
 }
 
 // awaitExport waits until a giver has agreed to a step. One whose step has no entries may never do so.
@@ -320,10 +328,8 @@ func (d *author) drawStumbles() {
 	if lasts.Milliseconds()%2 == 0 {
 		upset = "upset=agreement"
 	}
-
-	givesSlots := (victim == mover) == (in == inDrain)
-	if (upset == "") && givesSlots {
-		upset = "upset=" + upsetLastWord
+	if lasts.Milliseconds()%4 == 1 {
+		upset = "upset=" + upsetStreams
 	}
 
 	// Likewise. A node that is cut off in its drain ends by itself after half a minute, and its supervisor starts it again.
