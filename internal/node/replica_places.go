@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/replica"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -34,6 +35,8 @@ const (
 	unfedEvery = 5 * time.Second
 	// successorsStall is how long a leaving holder waits while no slot gets complete copies elsewhere.
 	successorsStall = 15 * time.Second
+	// claimWait is how long it waits for the owners of its reserves to claim them.
+	claimWait = timing.Call
 )
 
 // copyLoop keeps the places of copies in line with Views and serving bits. It ends
@@ -149,9 +152,15 @@ func (c *copies) awaitSuccessors(ctx context.Context, drainBegan time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, drainBegan.Add(c.n.o.DrainLimit()/2))
 	defer cancel()
 
+	// The takers of the last step may not have claimed their reserves yet. A lone one never will.
+	var claimsDue time.Time
+	if c.n.View().Len() > 2 {
+		claimsDue = time.Now().Add(claimWait)
+	}
+
 	left := ring.Slots + 1
 	for progressed := time.Now(); time.Since(progressed) < successorsStall; {
-		fed := c.fedSlots()
+		fed := c.fedSlots(time.Now().Before(claimsDue))
 		if fed < left {
 			left = fed
 			progressed = time.Now()
@@ -162,11 +171,11 @@ func (c *copies) awaitSuccessors(ctx context.Context, drainBegan time.Time) {
 	}
 }
 
-// fedSlots counts the slots whose copies here their owners keep up to date.
-func (c *copies) fedSlots() (slots int) {
+// fedSlots counts the slots whose copies here their owners keep up to date, and with unclaimed those that they may be about to.
+func (c *copies) fedSlots(unclaimed bool) (slots int) {
 	all := c.n.barrier.Copies()
 	for slot := range all.Tagged {
-		if _, held := all.Of(slot); held && !all.Unclaimed(slot) {
+		if _, held := all.Of(slot); held && (unclaimed || !all.Unclaimed(slot)) {
 			slots++
 		}
 	}

@@ -11,18 +11,31 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 )
 
-// mutedCopies is a connection whose batches of copies vanish once it is muted.
-type mutedCopies struct {
+// copiesConn asks before it writes a batch of copies. One that is not to be sent vanishes.
+type copiesConn struct {
 	net.Conn
-	muted *atomic.Bool
+	sends func() bool
 }
 
-func (c mutedCopies) Write(b []byte) (int, error) {
-	if c.muted.Load() && bytes.Contains(b, []byte("RC.COPIES")) {
+func (c copiesConn) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte("RC.COPIES")) && !c.sends() {
 		return len(b), nil
 	}
 
 	return c.Conn.Write(b)
+}
+
+// filterCopies puts a copiesConn on each connection that a node opens.
+func filterCopies(o *node.Options, sends func() bool) {
+	dial := o.Dialer
+	o.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+		c, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+
+		return copiesConn{c, sends}, nil
+	}
 }
 
 // addMutableGiver adds the node a to a cluster from slowlyMoving. The result stops its copies.
@@ -30,15 +43,7 @@ func addMutableGiver(t *testing.T, s *Sim) *atomic.Bool {
 	muted := new(atomic.Bool)
 	giver := s.Open("a", func(o *node.Options) {
 		o.Replicas = 1
-		dial := o.Dialer
-		o.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
-			c, err := dial(ctx, addr)
-			if err != nil {
-				return nil, err
-			}
-
-			return mutedCopies{c, muted}, nil
-		}
+		filterCopies(o, func() bool { return !muted.Load() })
 	}, "b:7001")
 
 	if err := giver.Node.Start(t.Context()); err != nil {

@@ -3,7 +3,13 @@ package clustertest
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // TestCopiesAreKept: where the next owner has copies of all keys, a drain does not
@@ -49,5 +55,45 @@ func TestMirrorReadsIsStillAccepted(t *testing.T) {
 		}
 		wantText(t, s.Do("a", "CONFIG", "SET", "mirror-reads", "100"), "OK")
 		wantText(t, s.Do("a", "CONFIG", "GET", "mirror-reads").Elems[1], "100")
+	})
+}
+
+// The drain of a primary has one step, so it is over before the next primary has claimed what the old one keeps.
+func TestRemovedPrimaryStaysUntilItsKeysHaveAnotherReplica(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		withPlacement(s, dir, ring.NameUnsharded)
+		var lag atomic.Int64
+		placed := s.Change
+		s.Change = func(o *node.Options) {
+			placed(o)
+			o.OnShutdown = func(string) {}
+			filterCopies(o, func() bool {
+				pass(time.Duration(lag.Load()))
+				return true
+			})
+		}
+
+		names := []string{"a", "b", "c"}
+		for _, name := range names {
+			s.Add(name, "a")
+		}
+		s.Settled()
+		storeOfAllKinds(t, s, "a")
+		pass(time.Minute)
+
+		removed := s.Servers(0)[0]
+		lag.Store(int64(time.Second))
+		wantText(t, s.Do(removed, "RING", "DRAIN", removed+":7001"), "OK")
+		if err := s.Get(removed).Node.Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		next := s.Servers(0)[0]
+		die(s, removed, next)
+		pass(10 * time.Second)
+
+		last := slices.DeleteFunc(names, func(name string) bool { return (name == removed) || (name == next) })[0]
+		wantAllKinds(t, s, last, "after a crash right after the drain")
 	})
 }

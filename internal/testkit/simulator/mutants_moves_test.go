@@ -3,6 +3,14 @@ package simulator
 // moveMutants are the faults that show only if a machine fails in the middle of a move.
 var moveMutants = []mutant{
 	{
+		name:  "a removed node leaves before its reserves are claimed",
+		file:  "../node/replica_places.go",
+		right: "(unclaimed || !all.Unclaimed(slot))",
+		wrong: "!all.Unclaimed(slot)",
+		pkg:   "../testkit/clustertest",
+		test:  "TestRemovedPrimaryStaysUntilItsKeysHaveAnotherReplica",
+	},
+	{
 		name:    "a file passes for a later state of the backup at an earlier holder",
 		file:    "handoff/orphan.go",
 		right:   "holder = termBeyond(own, reconcile.Term{Process: holder.Process, Ask: 1})",
