@@ -159,6 +159,10 @@ func (r Roster) Stopping(s Stop) *Roster {
 
 // Resuming returns the roster with which the next process begins, at a time on its clock.
 func (r Roster) Resuming(now int64) *Roster {
+	// A member that was taken for dead in a split stays among the ended when it is back. It has outlived this stop all the same.
+	wentOn := func(process uint64) bool { return slices.Contains(r.Last.Members, process) }
+	r.Last.SeenEnded = slices.DeleteFunc(slices.Clone(r.Last.SeenEnded), wentOn)
+
 	r.Open = append(slices.Clone(r.Open[:min(len(r.Open), maxStops-1)]), r.Last)
 	r.Last.Back = now
 	r.Cluster.Complete = false // its seeds may have changed

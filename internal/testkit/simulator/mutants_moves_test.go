@@ -3,6 +3,14 @@ package simulator
 // moveMutants are the faults that show only if a machine fails in the middle of a move.
 var moveMutants = []mutant{
 	{
+		name:    "a file takes the members that were back from a split for ended",
+		file:    "reconcile/roster.go",
+		right:   "return slices.Contains(r.Last.Members, process)",
+		wrong:   "return false",
+		script:  "save-after-a-healed-split",
+		finding: "old",
+	},
+	{
 		name:  "a removed node leaves before its reserves are claimed",
 		file:  "../node/replica_places.go",
 		right: "(unclaimed || !all.Unclaimed(slot))",
