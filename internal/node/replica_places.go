@@ -152,7 +152,7 @@ func (c *copies) awaitSuccessors(ctx context.Context, drainBegan time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, drainBegan.Add(c.n.o.DrainLimit()/2))
 	defer cancel()
 
-	// The takers of the last step may not have claimed their reserves yet. A lone one never will.
+	// The takers of the last step may not have claimed their reserves yet. A taker that is left alone never will.
 	var claimsDue time.Time
 	if c.n.View().Len() > 2 {
 		claimsDue = time.Now().Add(claimWait)

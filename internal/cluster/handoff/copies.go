@@ -271,6 +271,10 @@ func (b *Barrier) dropCopies(slot uint16) {
 	}
 
 	b.forgetBackup(slot)
+	if c := b.exported[slot]; (c.Entries > 0) && b.copies.Reserve(slot) && !b.alive(c.Peer) {
+		endExport(b, c)
+	}
+
 	switch {
 	case b.state(slot) == CrowdedOut:
 		b.enter(slot, LeftOver)

@@ -321,9 +321,18 @@ func (r *Runner) Close() {
 }
 
 func (r *Runner) remindLoop() {
+	ticked := r.o.Log.Now()
 	for every := remindInterval; await.AlignedTick(r.ctx, every); {
 		r.mu.Lock()
 		began := time.Now()
+
+		// After a standstill this may run before Recheck, and would trim the changes that the return has to know.
+		now := r.o.Log.Now()
+		if (now-ticked > (every + agreementLife).Milliseconds()) && (r.b.cur != nil) && (len(r.b.cur.Members) > 1) {
+			r.rec.Recheck()
+		}
+		ticked = now
+
 		every = remindInterval
 		if r.b.cur != nil && len(r.b.cur.Members) == 1 {
 			every = time.Second // there is nobody to remind

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -255,6 +256,43 @@ func TestRunnerServesUntilTheSlowest(t *testing.T) {
 		}
 	})
 }
+
+// The chores of a woken process may run before anything has noticed its standstill.
+func TestListedChangesOutlastAStandstill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 2)
+		defer g.close()
+
+		for node := range 2 {
+			g.adopt(node, targets([]int{0, 1}, []int{0, 1}))
+		}
+		pass(time.Second)
+
+		r := g.runners[0]
+		log := &jumpingLog{Log: g.engines[0]}
+		r.With(func(*Barrier) {
+			r.o.Log = log
+			r.rec = reconcile.NewRecorder(log, true)
+			r.rec.Members(r.b.cur.owners())
+			r.rec.Claim()
+		})
+		g.engines[0].AddChanges(0, engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: log.Now()}}})
+
+		log.ahead.Store(time.Minute.Milliseconds())
+		pass(2 * remindInterval)
+		if changes := g.engines[0].Changes(0, false); len(changes.Keys) != 1 {
+			t.Errorf("after a standstill the log has %+v; want the key that was changed before it", changes)
+		}
+	})
+}
+
+// jumpingLog has the clock of a process that has stood still.
+type jumpingLog struct {
+	reconcile.Log
+	ahead atomic.Int64 // ms
+}
+
+func (l *jumpingLog) Now() int64 { return l.Log.Now() + l.ahead.Load() }
 
 func TestRetire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

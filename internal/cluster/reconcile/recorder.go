@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"maps"
 	"time"
@@ -17,7 +18,7 @@ const (
 	leftFor = int64(10 * time.Minute / time.Millisecond)
 	// linger follows the last return, and the moves after it: branches are merged by then.
 	linger = int64(30 * time.Second / time.Millisecond)
-	// claimedWithin is for slots whose giver has kept a reserve. By then its stream has begun, or a member is suspected.
+	// claimedWithin is for slots whose giver has kept a reserve. As a rule its stream begins within milliseconds.
 	claimedWithin = int64(5 * time.Second / time.Millisecond)
 	// recent is what a full log keeps when it makes room for a new absence.
 	recent = int64(time.Minute / time.Millisecond)
@@ -205,8 +206,8 @@ func (r *Recorder) Borrow() {
 	r.loan = now + leftFor
 }
 
-// Claim has changes listed until the copies of slots that have just arrived are fed. An import lists only while it lasts,
-// and a stream knows what its copies lack only once it has begun. A reserve that took over in between would undo deletes.
+// Claim has changes listed for a few seconds after slots have arrived. An import lists only while it lasts, and a
+// stream knows what its copies lack only once it has begun. A reserve that took over in between would undo deletes.
 func (r *Recorder) Claim() {
 	r.claims = r.log.Now() + claimedWithin
 	r.log.ListChanges(true)
@@ -254,13 +255,10 @@ func (r *Recorder) Tick(since int64) {
 	case lone:
 		r.until, r.trimmed = 0, 0
 	}
-	if now < r.claims {
-		return // the list is on, and must not be trimmed
-	}
 	if now < r.until && since == 0 && (r.founding || r.unsought()) {
 		r.log.ListUntil(loneChanges) // a bulk load passes that many times over between two ticks
 	} else {
-		r.log.ListChanges(now < r.until || since != 0)
+		r.log.ListChanges(now < max(r.until, r.claims) || since != 0)
 	}
 	if now-r.trimmed < trimEvery || now < r.until && now-r.trimmed < trimLongEvery {
 		return
@@ -272,6 +270,8 @@ func (r *Recorder) Tick(since int64) {
 	switch {
 	case now < r.until:
 		r.log.TrimChanges(now - diedFor)
+	case now < r.claims:
+		r.log.TrimChanges(min(now-claimedWithin, cmp.Or(since, now)))
 	case since != 0:
 		r.log.TrimChanges(since)
 	default:

@@ -101,13 +101,14 @@ func TestChangesAreListedOnlyBrieflyForAClaim(t *testing.T) {
 	log.now += 2 * linger
 	r.Tick(0)
 
+	log.now += trimEvery
+	claimed := log.now
 	r.Claim()
-	trims := log.trims
 	log.now += claimedWithin - 1
 	r.Moving()
 	r.Tick(0)
-	if !log.on || (log.trims != trims) {
-		t.Fatalf("before the claim is due, the list is on: %v, and was trimmed %d times; want it on and whole", log.on, log.trims-trims)
+	if !log.on || (log.trimmed != claimed-1) {
+		t.Fatalf("before the claim is due, the list is on: %v, and begins at %d; want it on, from %d", log.on, log.trimmed, claimed-1)
 	}
 
 	log.now++

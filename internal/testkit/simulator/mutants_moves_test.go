@@ -3,6 +3,22 @@ package simulator
 // moveMutants are the faults that show only if a machine fails in the middle of a move.
 var moveMutants = []mutant{
 	{
+		name:    "a reserve is exported no more once its taker has left the View",
+		file:    "handoff/export.go",
+		right:   "gone(c.Peer) && !b.copies.Reserve(slot)",
+		wrong:   "gone(c.Peer)",
+		script:  "taker-is-back-before-the-takeover",
+		finding: "lost",
+	},
+	{
+		name:  "the first chores after a standstill trim the change log",
+		file:  "handoff/runner.go",
+		right: "(len(r.b.cur.Members) > 1) {",
+		wrong: "false {",
+		pkg:   "handoff",
+		test:  "TestListedChangesOutlastAStandstill",
+	},
+	{
 		name:    "a file takes the members that were back from a split for ended",
 		file:    "reconcile/roster.go",
 		right:   "return slices.Contains(r.Last.Members, process)",

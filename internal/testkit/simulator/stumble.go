@@ -323,6 +323,15 @@ func (d *author) drawStumbles() {
 	after := time.Duration(d.IntN(pick(d, []int{12_000, 500_000, 3_000_000}))) * time.Microsecond
 	lasts := time.Duration(1000+d.IntN(pick(d, []int{8_000, 20_000, 50_000}))) * time.Millisecond
 
+	// A fault that ends as members declare the victim dead, some sooner than others, leaves the takeover half done.
+	if after.Microseconds()%4 == 1 {
+		verdict := 10 * time.Second
+		if profile != "" {
+			verdict = 5 * time.Second
+		}
+		lasts = verdict + lasts%(700*time.Millisecond)
+	}
+
 	// This draws nothing, so that all seeds keep their other acts.
 	upset := ""
 	if lasts.Milliseconds()%2 == 0 {
