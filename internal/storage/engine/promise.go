@@ -173,6 +173,16 @@ func (e *Engine) SetKeyClasses(classes []keyclass.Class) {
 			s.openBook(t)
 		}
 	}
+
+	// Without a bar all keys of a class are promised. A node that handed them over before its next eviction
+	// would have the others evict their own keys for all of them.
+	s := &e.shards[0]
+	s.mu.Lock()
+	defer s.unlock()
+
+	if e.Full() && !e.closed.Load() {
+		s.fitBars(e.now())
+	}
 }
 
 // openBook counts the shard's records anew, by classes that may be nil.

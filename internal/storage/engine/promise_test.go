@@ -288,6 +288,26 @@ func TestClassesChangeWhileTheEngineRuns(t *testing.T) {
 	verifyAll(t, s.Engine)
 }
 
+// The mark goes along in a handover, where a full node evicts its own keys for each that has it.
+func TestNewClassOfAFullEnginePromisesOnlyItsQuota(t *testing.T) {
+	s := newSite(t, Options{Policy: "lru"})
+	s.flood(2 * siteKeys)
+	s.SetKeyClasses(classesOf(t, "rows high key-r*"))
+
+	promised := 0
+	for i := range s.rows + 1 {
+		tx := s.LockAny(lower(i))
+		if tx.Heat(siteKey("r", i)).IsPromised() {
+			promised++
+		}
+		tx.Unlock()
+	}
+
+	if (promised < siteQuota/2) || (promised > 2*siteQuota) {
+		t.Errorf("%d keys are promised before the next eviction; want about the quota, %d", promised, siteQuota)
+	}
+}
+
 func TestClassOutlastsAWarmRestart(t *testing.T) {
 	slowUnderRace(t)
 	for _, limit := range []int64{siteLimit, siteLimit / 2} {
