@@ -78,6 +78,9 @@ func (w *world) noteClose(p *process) {
 	if p.dir == "" || p.ending == endDrain { // full members have no room for its cold keys
 		s.cold.spoilt = true
 	}
+	if s.coldHasClass && (p.ending == endTerm) { // the others' quotas grow by its share, for which they evict cold keys
+		s.cold.spoilt = true
+	}
 	p.stray = p.stray || s.split || w.troubled(s) || s.irregular
 	p.peers = slices.DeleteFunc(s.running(), func(q *process) bool { return !p.sees(q) })
 	taker := func(q *process) bool { return p.sees(q) && q.met[p] }

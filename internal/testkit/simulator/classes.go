@@ -19,5 +19,11 @@ func (w *world) class(a Act) bool {
 		order = []string{"CLASS", "REMOVE", "cold"}
 	}
 
+	w.mu.Lock()
+	for _, m := range w.named(a.Words[:1]) {
+		m.site.coldHasClass = a.Words[1] != "remove"
+	}
+	w.mu.Unlock()
+
 	return w.order(a.Words[:1], func(*process) []string { return order })
 }

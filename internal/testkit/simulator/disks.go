@@ -39,6 +39,9 @@ func (w *world) rollBack(a Act) bool {
 	}
 	w.mu.Lock()
 	m.copied = m.backup
+	if !w.keep { // sealed copies have no age then, so all changes in the old file count against them
+		w.excuse(lostEditedBeforeRollback, occasion{site: m.site, node: m.backup, from: m.backup.ended})
+	}
 	w.mu.Unlock()
 	w.start(Act{Words: a.Words})
 	w.settle()

@@ -33,6 +33,7 @@ const (
 	lostFileLog
 	lostWithheld
 	lostClockChanged
+	lostEditedBeforeRollback
 
 	lostOnTrial
 	lostFlushed
@@ -111,6 +112,8 @@ var excuses = [...]terms{
 	lostFileLog:        {"a warm file missed a burst, or stayed away too long", filed, untilWritten, logLimits},
 	lostWithheld:       {"a restart or a burst came within an hour of an unverifiable file", wholeSite, untilWritten, caveats},
 	lostClockChanged:   {"the wall clock was changed in a stop", expiring, untilWritten, promises},
+
+	lostEditedBeforeRollback: {"a node returned with an old copy of its directory, under fade", editedInItsSlots, untilWritten, caveats},
 
 	lostOnTrial:     {"it was written on a machine on trial", oneValue, untilWritten, returns},
 	lostFlushed:     {"a node that may have had it was flushed", oneValue, untilWritten, promises},
@@ -212,6 +215,9 @@ var (
 	}}
 	olderThanStop = scope{"values from before that stop", func(o occasion, _ *key, v *change) bool {
 		return !v.filed && v.from.Before(o.node.ended)
+	}}
+	editedInItsSlots = scope{"edits that stand-ins have made in the slots of that copy", func(o occasion, k *key, v *change) bool {
+		return v.partial && v.from.After(o.from) && (o.node.node.View().OwnerID(k.slot) == o.node.node.ID())
 	}}
 	moving = scope{"values on their way to another node", func(o occasion, k *key, v *change) bool {
 		return !v.filed && !o.site.served(k, v, nil) && (o.from.IsZero() || v.by.born.Before(o.from))

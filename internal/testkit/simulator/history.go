@@ -73,6 +73,7 @@ type change struct {
 	sure     bool
 	ttl      time.Duration
 	pair     string        // the first of the two fields that it wrote in a collection; "": it concerns all
+	partial  bool          // see operation.isPartial
 	routed   bool          // by has served the key's slot
 	lag      time.Duration // of the copies that by sent
 	backlog  time.Time     // of by
@@ -170,7 +171,13 @@ func (w *world) record(op operation) {
 		c.filed = !s.served(k, c, op.by)
 	}
 
-	k.inheritDoubt(c, op.isPartial())
+	c.partial = op.isPartial()
+	k.inheritDoubt(c, c.partial)
+
+	// A cluster lists no changes for a node that it has never met. So this value may fade, and later edits with it.
+	if (c.excuse == lostWrittenInSplit) && op.by.seeking {
+		k.doubt(s, time.Now())
+	}
 	k.changes = append(k.changes, c)
 }
 

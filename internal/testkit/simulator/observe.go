@@ -58,6 +58,8 @@ type site struct {
 	aged    bool      // the twin may have lost track of its changes
 	filled  int       // cold keys that were written
 	cold    coldKeys
+
+	coldHasClass bool
 }
 
 // period is a span of time; to is zero while it lasts.

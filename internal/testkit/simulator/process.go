@@ -38,6 +38,7 @@ type process struct {
 	memory  int64
 	clock   time.Duration
 	trial   bool
+	seeking bool // it has started with late seeds, so its cluster may not know of it
 	born    time.Time
 	node    *node.Node
 	server  *server.Server
@@ -98,6 +99,7 @@ func (w *world) openWith(m *machine, inherited *node.Inherited) *process {
 	m.used = true
 	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(),
 		killed: make(chan struct{}), done: make(chan struct{})}
+	p.seeking = m.seeds == seedsLate
 	o := w.options(p)
 	o.Inherited = inherited
 	w.mu.Unlock()
