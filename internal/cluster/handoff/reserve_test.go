@@ -28,3 +28,24 @@ func TestAReserveRefusedCopiesWhileItsExportEnded(t *testing.T) {
 		t.Errorf("the slot was a replica when its export ended: %v, want [true]", slots.asReplica)
 	}
 }
+
+// A taker that is back before the takeover goes on with its import. Refused, it would settle the reserve
+// with only the keys that it had.
+func TestReserveStaysExportedWhileItsTakerIsAway(t *testing.T) {
+	taker := Peer{nodeID(1), 1}
+	slots := &exportEnds{copySlots: newCopySlots(1)}
+	b := NewBarrier(Peer{nodeID(0), 1}, slots, 1, func() time.Time { return time.Unix(1, 0) })
+	b.Adopt(targets([]int{0, 1, 2}, []int{1}))
+
+	exported := exportedSlot{Export: Export{taker, 5}}
+	exported.Entries = 1
+	b.enter(0, Parked)
+	b.enter(0, Exported)
+	b.reserve(0, taker, false)
+	b.exported[0] = exported
+
+	b.Adopt(targets([]int{0, 2}, []int{0}))
+	if b.exported[0].passed || (len(slots.asReplica) > 0) {
+		t.Errorf("the export has ended before the takeover: %+v", b.exported[0])
+	}
+}

@@ -3,12 +3,12 @@ package simulator
 // moveMutants are the faults that show only if a machine fails in the middle of a move.
 var moveMutants = []mutant{
 	{
-		name:    "a reserve is exported no more once its taker has left the View",
-		file:    "handoff/export.go",
-		right:   "gone(c.Peer) && !b.copies.Reserve(slot)",
-		wrong:   "gone(c.Peer) && (slot >= 0)",
-		script:  "taker-is-back-before-the-takeover",
-		finding: "lost",
+		name:  "a reserve is exported no more once its taker has left the View",
+		file:  "handoff/export.go",
+		right: "gone(c.Peer) && !b.copies.Reserve(slot)",
+		wrong: "gone(c.Peer) && (slot >= 0)",
+		pkg:   "handoff",
+		test:  "TestReserveStaysExportedWhileItsTakerIsAway",
 	},
 	{
 		name:  "a send that the ring has refused counts as complete",
