@@ -36,6 +36,7 @@ type writer struct {
 	unacknowledged      int  // changes, with those of this Batch
 	filling             bool // the changes have been added
 	backlog             bool // some of them had no room
+	slotBurst           bool // see addSlotBurst
 	needsAnswer         bool
 }
 
@@ -94,6 +95,11 @@ func (t *target) sendNext(now int64) time.Duration {
 
 // addBackground adds whatever is no change, and returns when more of that is due.
 func (t *target) addBackground(w *writer) time.Duration {
+	// The receiver may walk those slots for long, and would add that time to the TTL of any key behind them.
+	if w.slotBurst {
+		return 0
+	}
+
 	wait := t.open(w)
 
 	// It yields to a backlog of changes, but must not starve.
@@ -297,9 +303,28 @@ func (t *target) addChanges(w *writer) {
 		q.taken -= uint64(run.n - added)
 	}
 
+	if t.s.ending.Load() {
+		t.addSlotBurst(w, end)
+	}
+
 	t.noteCarried()
 	w.unacknowledged = int(q.taken - q.acked)
 	w.backlog = q.taken < end
+}
+
+// addSlotBurst goes on beyond the room of a Batch, for as long as slots end, are passed on or ranked. mu is held.
+func (t *target) addSlotBurst(w *writer, end uint64) {
+	q := &t.queue
+	for w.b.steady && (q.taken < end) && (w.n < burstKeys) {
+		c := q.at(q.taken)
+		if (c.kind != recordEnd) && (c.kind != recordPassed) && (c.kind != recordRank) {
+			return
+		}
+
+		t.addSlotChange(w, c)
+		q.taken++
+		w.slotBurst = true
+	}
 }
 
 // addSlotChange adds something that has happened to a whole slot. mu is held.

@@ -5,6 +5,10 @@ import (
 	"encoding/binary"
 )
 
+// PrepareFlush lets the ends and ranks of slots go in bursts from now on. A new View queues thousands of them, and
+// the last changes of keys would wait behind those for a round trip per Batch.
+func (s *Streams) PrepareFlush() { s.ending.Store(true) }
+
 // Flush is for a process that ends and comes back. It calls stop, after which no entry may change, and waits until
 // the receivers have every change and know so; false if ctx is done before. Later Plans do nothing.
 //

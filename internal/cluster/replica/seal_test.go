@@ -1,10 +1,13 @@
 package replica
 
 import (
+	"context"
 	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
 func TestSealsGoOnlyToWhoTakesThem(t *testing.T) {
@@ -39,4 +42,31 @@ func TestSealsGoOnlyToWhoTakesThem(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLastChangeOfAnEndingProcessDoesNotWaitForEachEndedSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStreamTest(t, StreamOptions{})
+		defer s.close()
+
+		s.plan()
+		s.wait(1)
+
+		const roundTrip = 200 * time.Millisecond
+		s.setFault(func(*Batch) (before, after error) {
+			<-time.After(roundTrip)
+			return nil, nil
+		})
+
+		s.streams.PrepareFlush()
+		s.planBelow(handoff.MaxSlots / 2)
+		s.churn(rand.New(rand.NewPCG(1, 1)), 100)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*roundTrip)
+		defer cancel()
+
+		if !s.streams.CaughtUp(ctx) {
+			t.Error("the changes have not arrived after five round trips")
+		}
+	})
 }

@@ -75,8 +75,9 @@ type Streams struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	plan  atomic.Pointer[plan]
-	final atomic.Bool // Flush has begun: the plan stays
+	plan   atomic.Pointer[plan]
+	ending atomic.Bool // see PrepareFlush
+	final  atomic.Bool // Flush has begun: the plan stays
 
 	feeds     atomic.Pointer[feeds] // nil without receivers
 	reader    sync.Once
