@@ -227,6 +227,7 @@ func (e *Engine) DropSlotFor(slot uint16, cause Cause) (dropped int) {
 	walkToRemove(e, slot, 0, scanEnd, nil, func(s *shard, some []found) {
 		s.closeWindow(e.place(slot))
 		now := e.now()
+		live := s.live
 		for _, f := range some {
 			if expired(s.deadline(e.arena.record(f.l)), now) {
 				s.remove(slot, f.h, f.l, EventExpire)
@@ -235,6 +236,7 @@ func (e *Engine) DropSlotFor(slot uint16, cause Cause) (dropped int) {
 			s.invalidate(byNode, slot, f, cause)
 			dropped++
 		}
+		e.absence.holes.Add(live - s.live)
 	})
 	return dropped
 }

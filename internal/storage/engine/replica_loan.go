@@ -32,6 +32,8 @@ type absence struct {
 	crashUntil atomic.Int64
 	// lazyUntil is the time before which rows get no refill even if there is room, in ms.
 	lazyUntil atomic.Int64
+	// holes is how many bytes of dropped slots closeHolesOfDrops may still try to free.
+	holes atomic.Int64
 	// eager lets hot copies have the whole share all the same. Only cold ones wait then.
 	eager atomic.Bool
 	// leaving says that this node is the one to go, and is final.
@@ -167,6 +169,34 @@ func (s *shard) refillsWait(now int64) bool {
 // stand-ins and the copies among them leave, so the node's own entries would pay for those.
 func (s *shard) closeHolesOfStandIns() bool {
 	return s.e.standInBytes() > 0 && !s.e.absence.eager.Load() && s.reclaim(strayShare)
+}
+
+// closeHolesOfDrops is the same for the copies that follow dropped slots, as after a member's restart. A refill
+// goes slot by slot, so most holes lie in other shards. Each turn counts for a block: the holes of ordinary
+// writes must not keep up this costly compaction.
+func (s *shard) closeHolesOfDrops() bool {
+	e := s.e
+	if e.absence.holes.Load() <= 0 {
+		return false
+	}
+
+	freed := false
+	busy := false
+	first := s.rand.below(len(e.shards))
+	for i := 0; (i < len(e.shards)) && !freed; i++ {
+		o := &e.shards[(first+i)&int(e.mask)]
+		if !s.within(o, func() { freed = o.reclaim(strayShare) }) {
+			busy = true
+		}
+	}
+
+	if freed || busy {
+		e.absence.holes.Add(-int64(e.arena.BlockBytes))
+	} else {
+		e.absence.holes.Store(0)
+	}
+
+	return freed
 }
 
 // beginStandIn notes that the copies of a slot become ordinary entries. They are still charged as copies.

@@ -131,3 +131,29 @@ func TestWritesToStandInsPushedCopiesOut(t *testing.T) {
 		t.Errorf("%d of %d copies are left", after, before)
 	}
 }
+
+// With two replicas, a member's restart drops its copies from among those of others, and it then sends them again.
+func TestRefillTakesTheHolesOfDroppedCopiesBeforeOwnEntries(t *testing.T) {
+	h := newHolder(t, "")
+	h.flood(4 * shareKeys)
+	h.copy(0, shareKeys, hottest, false)
+
+	dropped := 0
+	for i := 0; i < shareKeys; i += 3 {
+		dropped += h.DropSlot(upper(i))
+	}
+	before := h.Stats().ServedKeys
+
+	for i := range dropped {
+		refill := Replica{Key: keyFor(shareKeys + i), Value: make([]byte, shareValue), Heat: hottest}
+		if err := storeReplica(h.Engine, upper(0), refill); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if lost := int(before - h.Stats().ServedKeys); lost > dropped/2 {
+		t.Errorf("%d entries were evicted for %d copies, which have replaced as many", lost, dropped)
+	}
+
+	verifyAll(t, h.Engine)
+}

@@ -140,6 +140,8 @@ func (s *shard) makeRoom(may rights, n int64) bool {
 		return false
 	case s.evictReplicas(ev.now):
 		return true
+	case may.inShare && !beyondShare && s.closeHolesOfDrops():
+		return true
 	case may.entries && s.closeHolesOfStandIns():
 		return true
 	case may.entries && !beyondShare && ev.near(s):

@@ -11,6 +11,22 @@ var moveMutants = []mutant{
 		test:  "TestReserveStaysExportedWhileItsTakerIsAway",
 	},
 	{
+		name:    "the last changes of a save wait for the ranks of a new View",
+		file:    "../node/restart.go",
+		right:   "c.streams.PrepareFlush()",
+		wrong:   "",
+		script:  "save-on-a-slow-link-after-a-return",
+		finding: "old",
+	},
+	{
+		name:  "a refill evicts entries beside the holes of dropped copies",
+		file:  "../storage/engine/flush.go",
+		right: "e.absence.holes.Add(live - s.live)",
+		wrong: "_ = live",
+		pkg:   "../storage/engine",
+		test:  "TestRefillTakesTheHolesOfDroppedCopiesBeforeOwnEntries",
+	},
+	{
 		name:  "a send that the ring has refused counts as complete",
 		file:  "../transport/poller/uring_linux.go",
 		right: "t.N = int(max(result, 0))",
