@@ -43,7 +43,7 @@ type Gate struct {
 	awake  atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
 	woke   atomic.Int64 // when the last standstill was noticed, in ms
 
-	starved   atomic.Bool // see answersDue
+	starved   atomic.Bool // see answersDue and awaitMembers
 	isolation isolation
 	seclusion seclusion
 

@@ -32,6 +32,10 @@ func (g *Gate) answersDue(began time.Time) time.Time {
 
 // awaitMembers is await.Until for watched.recheck. However long it waits, that does not pass for another standstill.
 func (g *Gate) awaitMembers(ctx context.Context, until time.Time, changed func() <-chan struct{}, answered func() bool) {
+	// This ends in time unless answered has to wait for the barrier, which may merge one member's slots for seconds.
+	// Requests must not give up on the gate meanwhile: the other members' slots still have their old entries.
+	g.starved.Store(true)
+
 	for ctx.Err() == nil && !answered() && time.Now().Before(until) {
 		tick, cancel := context.WithTimeout(ctx, min(gateTick, time.Until(until)))
 		await.Until(tick, changed, answered)
@@ -57,7 +61,6 @@ func (g *Gate) awaitHeardMembers(ctx context.Context, stood time.Duration, chang
 		return
 	}
 
-	g.starved.Store(true)
 	g.awaitMembers(ctx, time.Now().Add(maxStarvedWait-RecheckWait), changed, answered)
 }
 

@@ -60,3 +60,38 @@ func TestStarvedNodeServedOldValuesBeforeItsMembersCouldAnswer(t *testing.T) {
 		})
 	}
 }
+
+func TestRequestsWaitWhileTheBarrierMergesTheFirstAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const merging = 5 * RecheckWait / 2
+
+		var frozen atomic.Int64
+		g := NewGate(selfcheck.NewClock(func() time.Time { return time.Now().Add(time.Duration(frozen.Load())) }), 0)
+		g.Arm(true)
+
+		var merged atomic.Bool
+		answered := func() bool {
+			if !merged.Load() {
+				<-time.After(merging) // for the barrier's lock
+			}
+			merged.Store(true)
+
+			return true
+		}
+		recheck := func(Absence) {
+			until := g.answersDue(time.Now())
+			g.note()
+			g.awaitMembers(t.Context(), until, func() <-chan struct{} { return nil }, answered)
+		}
+		go g.run(t.Context(), watched{cluster: func() cluster { return cluster{members: 2} }, recheck: recheck}) // ends with the test
+
+		pass(time.Second)
+		frozen.Add(int64(time.Minute))
+		pass(gateTick)
+
+		if err := g.Wait(t.Context()); (err != nil) || !merged.Load() {
+			t.Errorf("a request has passed before the merge has ended: %v", err)
+		}
+		pass(time.Minute)
+	})
+}

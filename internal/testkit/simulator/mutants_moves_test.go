@@ -27,6 +27,14 @@ var moveMutants = []mutant{
 		test:  "TestRefillTakesTheHolesOfDroppedCopiesBeforeOwnEntries",
 	},
 	{
+		name:  "requests give up on the gate while the barrier merges",
+		file:  "../node/replacement/starved.go",
+		right: "g.starved.Store(true)\n\n\tfor ",
+		wrong: "for ",
+		pkg:   "../node/replacement",
+		test:  "TestRequestsWaitWhileTheBarrierMergesTheFirstAnswer",
+	},
+	{
 		name:  "a send that the ring has refused counts as complete",
 		file:  "../transport/poller/uring_linux.go",
 		right: "t.N = int(max(result, 0))",
