@@ -242,6 +242,27 @@ func (k *key) inheritDoubt(c *change, partial bool) {
 	}
 }
 
+// noteRenewedCopies is for a split under fade, in which a renewed copy fades like any other. Its original comes back
+// with the old TTL. If a client has shortened that, it does not come back at all: nobody knows the new one any more.
+func (w *world) noteRenewedCopies(s *site) {
+	began := s.splits[len(s.splits)-1].from
+	faded := began.Add(copiesStay)
+	if (w.replicas == 0) || time.Now().Before(faded) {
+		return
+	}
+
+	w.values(s, func(k *key, v *change) {
+		if !v.fades.IsZero() || v.to.After(began) {
+			return
+		}
+
+		ends := func(r *change) bool { return r.to.After(began) && (!r.extends || (time.Since(v.from) > v.lifetime())) }
+		if slices.ContainsFunc(k.renewalsOf(v), ends) {
+			v.fades = faded
+		}
+	})
+}
+
 // mayFade tells whether a fault is so recent that entries of a site may still fade for it.
 func (s *site) mayFade() bool {
 	from := time.Now().Add(-fadingLasts)

@@ -264,6 +264,9 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 	if full && s.burstChanges >= listFull && s.mayFade() {
 		w.noteUnsparedWrites(s)
 	}
+	if s.apart() && !w.keep {
+		w.noteRenewedCopies(s)
+	}
 	if !s.partlyHealed.IsZero() && time.Since(s.partlyHealed) > copiesStay {
 		w.excuse(lostStandInCutOff, occasion{site: s})
 	}
