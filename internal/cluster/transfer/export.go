@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -219,7 +217,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 	}
 	if !t.visit(uint16(slot), handoff.Export{Peer: by, Ask: ask}, keys, visit) {
 		w.Buf = w.Buf[:mark]
-		w.Error(replycode.NotExported + " slot " + strconv.FormatUint(slot, 10))
+		t.refuse(w, slot)
 	}
 	if win := t.Window(uint16(slot)); win != nil && len(coming) > 0 {
 		win.ask(coming, true)

@@ -121,7 +121,7 @@ func (t *Transfer) mostBytes() int {
 
 // answer makes a batch, which is valid until the next.
 func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
-	r := report{allowance: p.t.allowance(), onlyStrings: p.t.onlyStrings(g), made: p.t.eng.Now()}
+	r := report{allowance: p.t.allowance(), onlyStrings: p.t.onlyStrings(g), made: p.t.eng.Now(), boot: p.t.o.Boot}
 	began := time.Now()
 	p.looks = max(p.keys, busyKeys) * looksPerKey
 	p.looked = 0

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -67,7 +66,7 @@ func (t *Transfer) serveList(by handoff.Peer, f form, args [][]byte, w *resp.Wri
 	}
 	t.exportBackup(uint16(slot), handoff.Export{Peer: by, Ask: ask})
 	if slot >= handoff.MaxSlots || !t.exported(uint16(slot), handoff.Export{Peer: by, Ask: ask}) {
-		w.Error(replycode.NotExported)
+		t.refuse(w, slot)
 		return nil
 	}
 	if len(args) > 4 {

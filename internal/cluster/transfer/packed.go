@@ -47,6 +47,7 @@ type report struct {
 	allowance                 // the share is sent in thousandths
 	onlyStrings bool          // it has no collection
 	made        int64         // by its engine's clock, before it read any TTL; 0: its release does not say
+	boot        uint64        // of its process: successor.go; 0 likewise
 }
 
 const (
@@ -57,7 +58,7 @@ const (
 func (r report) write(w *resp.Writer) {
 	flags := map[bool]int64{true: 1}
 
-	w.Array(reportFields + 1)
+	w.Array(reportFields + 2)
 	w.Int(r.work.Microseconds())
 	w.Int(int64(r.looked))
 	w.Int(int64(math.Ceil(r.share * 1000)))
@@ -65,6 +66,7 @@ func (r report) write(w *resp.Writer) {
 	w.Int(flags[r.idle])
 	w.Int(flags[r.onlyStrings])
 	w.Int(r.made)
+	w.Int(int64(r.boot))
 }
 
 // parseBatch reads the reply to RC.BATCH.
@@ -82,6 +84,9 @@ func parseBatch(v resp.Value) (b batch, err error) {
 	}
 	if len(r) > reportFields {
 		b.report.made = r[reportFields].Int
+	}
+	if len(r) > reportFields+1 {
+		b.report.boot = uint64(r[reportFields+1].Int)
 	}
 
 	b.slots = make([]slotBatch, 0, len(v.Elems)-1)

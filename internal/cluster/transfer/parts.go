@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -69,7 +67,7 @@ func (t *Transfer) servePart(by handoff.Peer, args [][]byte, w *resp.Writer) err
 	})
 	switch {
 	case !exported:
-		w.Error(replycode.NotExported + " slot " + strconv.FormatUint(slot, 10))
+		t.refuse(w, slot)
 	case !found:
 		w.Null()
 	default:

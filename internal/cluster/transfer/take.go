@@ -109,7 +109,12 @@ func (s *source) take(work []*Window, p *pace) (batch, error) {
 		return batch{}, err
 	}
 
-	return parseBatch(got)
+	b, err := parseBatch(got)
+	if (b.report.boot != 0) && (b.report.boot != s.peer.Boot) {
+		return batch{}, errSuccessor
+	}
+
+	return b, err
 }
 
 // leastWorth returns below which worth the source may leave lent entries of these windows out.

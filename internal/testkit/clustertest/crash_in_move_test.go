@@ -195,3 +195,35 @@ func TestCopiesOfAMoveEndWithIt(t *testing.T) {
 		}
 	})
 }
+
+func TestImportTurnsToTheBackupIfTheGiverIsBackUnnoticed(t *testing.T) {
+	for name, fetch := range map[string]func(*Sim, *ledger){
+		"a batch": func(s *Sim, _ *ledger) { hurry(s) },
+		"a request": func(s *Sim, keys *ledger) {
+			taker := s.Get("e").Node.Transfer()
+			for key := range keys.values {
+				if w := taker.Window(key.slot); w != nil {
+					taker.Request(w, [][]byte{[]byte("absent")}, true)
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *Sim) {
+				keys := slowlyMoving(t, s, "keep", "a", "b", "c", "d")
+				openReplica(t, s, 1, "e", "a")
+				pass(400 * time.Millisecond)
+
+				s.Kill("a")
+				s.Open("a", func(o *node.Options) { o.Replicas = 1 }) // it listens, but has not joined
+				fetch(s, keys)
+				pass(time.Second)
+
+				die(s, "a")
+				hurry(s)
+				pass(8 * time.Second)
+				keys.check()
+			})
+		})
+	}
+}

@@ -35,6 +35,22 @@ var moveMutants = []mutant{
 		test:  "TestRequestsWaitWhileTheBarrierMergesTheFirstAnswer",
 	},
 	{
+		name:  "a refusal by the giver's successor ends an import",
+		file:  "transfer/successor.go",
+		right: "if named && (",
+		wrong: "if false && named && (",
+		pkg:   "../testkit/clustertest",
+		test:  "TestImportTurnsToTheBackupIfTheGiverIsBackUnnoticed",
+	},
+	{
+		name:  "a batch from the giver's successor ends an import",
+		file:  "transfer/take.go",
+		right: "(b.report.boot != 0) &&",
+		wrong: "false &&",
+		pkg:   "../testkit/clustertest",
+		test:  "TestImportTurnsToTheBackupIfTheGiverIsBackUnnoticed",
+	},
+	{
 		name:  "a send that the ring has refused counts as complete",
 		file:  "../transport/poller/uring_linux.go",
 		right: "t.N = int(max(result, 0))",
