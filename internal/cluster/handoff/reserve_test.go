@@ -3,6 +3,8 @@ package handoff
 import (
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 // exportEnds notes whether a slot was a replica already each time that its export ended.
@@ -47,5 +49,29 @@ func TestReserveStaysExportedWhileItsTakerIsAway(t *testing.T) {
 	b.Adopt(targets([]int{0, 2}, []int{0}))
 	if b.exported[0].passed || (len(slots.asReplica) > 0) {
 		t.Errorf("the export has ended before the takeover: %+v", b.exported[0])
+	}
+}
+
+// This node froze before it could open a slot that it had served earlier, and the giver's reserve took its place. With
+// that on record, the branch would give way to itself at its next move.
+func TestKeptCopiesOfThisNodeBecomeItsOwnBranch(t *testing.T) {
+	self := Peer{nodeID(0), 1}
+	giver := Peer{nodeID(1), 1}
+	b := NewBarrier(self, newCopySlots(1), 1, func() time.Time { return time.Unix(100, 0) })
+	b.o.KeepCopies = true
+	b.Adopt(targets([]int{0, 1}, []int{1}))
+	b.stamps[0] = 3
+
+	takeover := reconcile.Gap{Holder: reconcile.Term{Process: self.Process(), Ask: 4}, At: 90_000, Copied: true}
+	history := reconcile.History{Born: 90_000, Gaps: []reconcile.Gap{takeover}}.HeldBy(reconcile.Term{Process: giver.Process(), Ask: 1})
+	part := reconcile.Part{Branch: reconcile.Branch{History: history, Entries: 9, Live: true}}
+	b.unmerged = map[uint16]unmergedSlot{0: {parts: []reported{{Part: part, from: Export{giver, 5}}}}}
+	b.lastAsk = 5
+	b.merge(0, b.blankHistory())
+
+	next := b.branch(0, false)
+	next.Entries = 9
+	if _, results := reconcile.Merge(200_000, []reconcile.Branch{next}, nil); results[0].Drop || !results[0].IsZero() {
+		t.Errorf("the next owner drops entries: %+v", results[0])
 	}
 }

@@ -67,6 +67,28 @@ func MatchTakeovers(branches []Branch) {
 	}
 }
 
+// BackdateEmptyCopies is for copies whose refill had not begun when their owner vanished, beside a reserve that has the entries.
+// Each is dated when its node has yielded it, which on starved nodes can be seconds apart. The reserve would then pass for a side
+// that lost the owner sooner, and would go at the owner's return. Empty copies say nothing about how long the owner went on.
+func BackdateEmptyCopies(branches []Branch) {
+	for i := range branches {
+		empty := &branches[i]
+		own, copied := empty.CopiedFrom()
+		if !copied || (empty.Entries > 0) || empty.Live || empty.Stored || empty.hasChanges() {
+			continue
+		}
+
+		for j := range branches {
+			other, copied := branches[j].CopiedFrom()
+			if copied && (other.Holder.Process == own.Holder.Process) && (other.At < own.At) {
+				own.At = other.At
+				empty.Gaps = slices.Clone(empty.Gaps)
+				empty.Gaps[empty.gapOf(own.Holder.Process)] = own
+			}
+		}
+	}
+}
+
 // isSameTakeover tells whether two gaps stand for the same copies. One that has been joined with a later loss is Mixed.
 func (g Gap) isSameTakeover(o Gap) bool {
 	plain := g.Copied && o.Copied && !g.Mixed && !o.Mixed

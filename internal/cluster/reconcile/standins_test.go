@@ -189,3 +189,29 @@ func TestSlowSaveOfAStandInHidesNoCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyCopiesPutNoReserveInDoubt(t *testing.T) {
+	owner := Term{1, 7}
+	keptSince := func(at int64, holder uint64) History {
+		return History{Born: at, Gaps: []Gap{{Holder: owner, At: at, Copied: true}}}.HeldBy(Term{holder, 1})
+	}
+
+	for name, c := range map[string]struct {
+		later   Branch
+		doubted bool
+	}{
+		"empty":        {Branch{}, false},
+		"with entries": {Branch{Entries: 1}, true},
+		"served":       {Branch{Live: true}, true},
+	} {
+		c.later.History = keptSince(9000, 3)
+		branches := []Branch{{History: keptSince(5000, 2), Entries: 9}, c.later}
+
+		BackdateEmptyCopies(branches)
+		_, results := Merge(9000, branches, []Term{owner})
+
+		if results[0].Unsure != c.doubted {
+			t.Errorf("%s: the reserve is in doubt: %v, want %v", name, results[0].Unsure, c.doubted)
+		}
+	}
+}

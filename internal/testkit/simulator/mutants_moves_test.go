@@ -51,6 +51,22 @@ var moveMutants = []mutant{
 		test:  "TestImportTurnsToTheBackupIfTheGiverIsBackUnnoticed",
 	},
 	{
+		name:  "copies of a node that had the slot before give way to themselves",
+		file:  "handoff/open.go",
+		right: "(b.stamps[slot] == 0) || b.o.KeepCopies",
+		wrong: "b.stamps[slot] == 0",
+		pkg:   "handoff",
+		test:  "TestKeptCopiesOfThisNodeBecomeItsOwnBranch",
+	},
+	{
+		name:  "empty copies date a takeover",
+		file:  "reconcile/standins.go",
+		right: "own.At = other.At",
+		wrong: "",
+		pkg:   "reconcile",
+		test:  "TestEmptyCopiesPutNoReserveInDoubt",
+	},
+	{
 		name:  "a send that the ring has refused counts as complete",
 		file:  "../transport/poller/uring_linux.go",
 		right: "t.N = int(max(result, 0))",
