@@ -68,7 +68,7 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 func newPair(tb testing.TB) *pair {
 	p := &pair{tb: tb, level: feature.PacedMoves, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
 		from: export(peer(0, 1), 5), to: export(peer(1, 1), 5)}
-	p.giver = New(Options{Engine: newEngine(tb, engine.Options{Seed: 1}), OnImported: p.imported})
+	p.giver = New(Options{Engine: newEngine(tb, engine.Options{Seed: 1}), Boot: 1, OnImported: p.imported})
 	p.taker = New(Options{Engine: newEngine(tb, engine.Options{Seed: 2}), Boot: 1, Send: p.send})
 	p.taker.o.Level = func(handoff.Peer) feature.Level {
 		if p.noHeat || p.noTypes {
