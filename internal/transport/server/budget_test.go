@@ -128,14 +128,17 @@ func TestManySlowReadersAreBoundedTogether(t *testing.T) {
 		}
 		small := strings.Repeat("v", 10_000)
 		other.ask("PING\r\nECHO "+small, "PONG", small)
-		other.send("GET large\r\nPING\r\n") // refused, and the session goes on
+
+		// How far the budget fills depends on the order in which the sessions run, so the rest may hold "large".
+		node.set("half", []byte(strings.Repeat("v", limit/2)))
+		other.send("GET half\r\nPING\r\n") // refused, and the session goes on
 		v, err := other.value()
 		if err != nil || !strings.HasPrefix(v.Text(), "RCBUSY ") {
 			t.Fatal(v.Text()[:20], err)
 		}
 		other.expect("PONG")
 		pass(time.Hour) // those who do not read are cut off
-		other.ask("GET large", string(node.value("large")))
+		other.ask("GET half", string(node.value("half")))
 		synctest.Wait()
 		holds(t, s)
 		s.Close()
