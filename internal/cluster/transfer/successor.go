@@ -33,3 +33,13 @@ func errorOfRefusal(text string, asked handoff.Peer) error {
 
 	return errNotExported
 }
+
+// ignoreRefusals is for a batch from a successor. Its entries count: it may have agreed to a taker that still knew it
+// as the process before, and exports what its warm file has.
+func (b *batch) ignoreRefusals() {
+	for i := range b.slots {
+		if b.slots[i].left < 0 {
+			b.slots[i].left = 1
+		}
+	}
+}

@@ -111,7 +111,7 @@ func (s *source) take(work []*Window, p *pace) (batch, error) {
 
 	b, err := parseBatch(got)
 	if (b.report.boot != 0) && (b.report.boot != s.peer.Boot) {
-		return batch{}, errSuccessor
+		b.ignoreRefusals()
 	}
 
 	return b, err
