@@ -46,6 +46,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	if n.savesEntries() {
 		n.barrier.With(func(b *handoff.Barrier) { b.Keep(lends) })
 	}
+	n.control.AnnounceRemoval()
 	why, err := n.steps.Drain(ctx)
 	if err == nil {
 		handedAll := n.transfer.Figures().Exported == 0

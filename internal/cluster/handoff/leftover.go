@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -31,6 +32,18 @@ func (b *Barrier) lends(slot uint16, q *Request) bool {
 	default:
 		return p.live && !fades && (b.cur.staysInDrain(b.self.ID) || b.reassigned && b.slots.Evicts())
 	}
+}
+
+// expectsSlotsBack tells whether the slots that move now may soon return, so that a full node's cold entries are worth
+// more than a reserve. They do not if all who drain leave for good.
+func expectsSlotsBack(b *Barrier) bool {
+	if b.reassigned || (b.o.IsBeingRemoved == nil) || !b.cur.anyLeaves() {
+		return true
+	}
+
+	mayReturn := func(m topology.Member) bool { return (m.State == topology.Draining) && !b.o.IsBeingRemoved(&m) }
+
+	return slices.ContainsFunc(b.cur.View.Members(), mayReturn)
 }
 
 // hasDoubtfulGap tells whether entries of a branch would fade even if its warm file were verified.

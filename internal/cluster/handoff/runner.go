@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -53,6 +54,8 @@ type RunnerOptions struct {
 	Moves Moves
 	// ReturnWithin is how long a member that saves may take to be back; nil or 0: the usual times hold. It must not block.
 	ReturnWithin func() time.Duration
+	// IsBeingRemoved tells whether a draining member has said that it leaves for good; nil: none has. It must not block.
+	IsBeingRemoved func(*topology.Member) bool
 	// Peers is the node's estimate of the others; nil: one of the Runner's own.
 	Peers *timing.Peers
 

@@ -124,6 +124,7 @@ type Service struct {
 	listeners listeners
 	inherited inheritance
 	goodbyes  goodbyes
+	removals  goodbyes    // of processes that are still draining
 	removed   atomic.Bool // this node drains because an operator has removed it
 }
 

@@ -113,6 +113,7 @@ func (s *Service) handleOrders(ms *peer.Members) {
 	windowTopic.Handle(ms, func(o windowOrder) (any, error) { return s.windowFromPeer(o.Phase, o.ID) })
 	restartsTopic.Handle(ms, func(n restartNotice) (peer.None, error) { return ok, s.noteRestartOrder(string(n.By), n.Node) })
 	lossTopic.Handle(ms, s.noteLoss)
+	removalTopic.Handle(ms, s.noteRemoval)
 	migrateTopic.Handle(ms, func(o migrateOrder) (peer.None, error) {
 		return ok, s.migrate(string(o.By), append([]string{o.Verb}, o.Rates...))
 	})
