@@ -121,3 +121,34 @@ func TestFullNodeKeepsAReserve(t *testing.T) {
 		}
 	}
 }
+
+// A loan would not outlive a failure of its taker, and the slots of a removal do not come back.
+func TestFullNodeLendsOnlyForAMemberThatMayReturn(t *testing.T) {
+	view, err := topology.NewView(topology.Params{}, nil, []topology.Member{
+		{ID: nodeID(0), Boot: 1, Host: "a", Port: 7001, Weight: 1, State: topology.Active},
+		{ID: nodeID(1), Boot: 1, Host: "b", Port: 7001, Weight: 1, State: topology.Active},
+		{ID: nodeID(2), Boot: 1, Host: "c", Port: 7001, Weight: 1, State: topology.Draining},
+	}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, removed := range []bool{false, true} {
+		store := fullSlots{newCopySlots(1), true}
+		b := NewBarrier(Peer{nodeID(0), 1}, store, 1, time.Now)
+		b.Adopt(targets([]int{0}, []int{0}))
+		store.content[0] = 7
+
+		b.o = RunnerOptions{
+			Steady:         func(Peer) bool { return true },
+			HoldsCopies:    func(Peer, uint16) bool { return false },
+			IsBeingRemoved: func(*topology.Member) bool { return removed },
+		}
+		b.cur = TargetsOf(view)
+		b.park(0, true)
+
+		if c := b.export(0, new(askOf(5)), true); (c.Lent == removed) || (b.copies.Reserve(0) != removed) {
+			t.Errorf("removed: %v; lent: %v, reserve: %v", removed, c.Lent, b.copies.Reserve(0))
+		}
+	}
+}

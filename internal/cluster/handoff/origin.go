@@ -40,6 +40,8 @@ type Moves interface {
 	Unfetched(slot uint16, self uint64) []reconcile.Unfetched
 	// BackupOf returns who has a backup for the import of a slot, and whether that has replaced its giver; zero: nobody.
 	BackupOf(slot uint16) (holder Peer, inUse bool)
+	// DeclineAfterImport is Slots.Decline, but waits until the slot has no window.
+	DeclineAfterImport(slot uint16, from Export)
 	// StandBy lets processes fetch the copies of a slot, should they ever ask; nil: nobody.
 	StandBy(slot uint16, to []Export)
 }

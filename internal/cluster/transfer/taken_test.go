@@ -40,3 +40,39 @@ func TestWordAboutABackupNamesTheAskThatOfferedIt(t *testing.T) {
 		})
 	}
 }
+
+func TestDeferredDeclineWaitsForTheEndOfTheImport(t *testing.T) {
+	const later = 77
+
+	within(t, func(t *testing.T, p *pair) {
+		asks := make(chan uint64, 8)
+		wasTold := func() (told bool) {
+			time.Sleep(time.Second)
+			for len(asks) > 0 {
+				told = (<-asks == later) || told
+			}
+			return told
+		}
+
+		p.level = feature.DatedTaken
+		p.giver.o.OnImported = func(by handoff.Export, _, _ []handoff.Range) { asks <- by.Ask }
+		p.set("k", "v", 0)
+		p.taker.paused.Store(true)
+		p.begin()
+
+		p.taker.DeclineAfterImport(p.slot, export(p.from.Peer, later))
+		if wasTold() {
+			t.Error("the export was ended while entries were still to come")
+		}
+
+		p.taker.CloseAll()
+		if !wasTold() {
+			t.Error("the export has outlasted the import")
+		}
+
+		p.taker.DeclineAfterImport(p.slot, export(p.from.Peer, later))
+		if !wasTold() {
+			t.Error("the export of a slot without an import was not ended")
+		}
+	})
+}
