@@ -295,3 +295,41 @@ func TestRemindersPauseOnlyWhileTheOwnerKnowsAndAsks(t *testing.T) {
 	now = now.Add(stepsWithin)
 	reminds("when the owner has stopped asking", 1)
 }
+
+// A void answer would leave its entries exported to a node that never fetches them.
+func TestNewTargetsWaitForSlotsThatAWellMemberIsGivingUp(t *testing.T) {
+	for _, tc := range []struct {
+		name           string
+		takes, wellFor time.Duration
+		waits          time.Duration
+	}{
+		{"the answer is slow", 1500 * time.Millisecond, time.Hour, 1500 * time.Millisecond},
+		{"the member is suspected", time.Hour, 0, adoptWait},
+		{"it is suspected meanwhile", time.Hour, 2 * time.Second, 2 * time.Second},
+		{"it never answers", time.Hour, time.Hour, lastAskWait},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t, 3)
+			defer g.close()
+
+			asked := await.NewSignal()
+			g.delayAnswers(1, func(a Ask) time.Duration {
+				if !a.Last || (a.To != nodeID(0)) {
+					return 0
+				}
+				asked.Notify()
+				return tc.takes
+			})
+			g.moveToSecond(1)
+			<-asked
+
+			began := time.Now()
+			resume := g.runners[1].QuiesceFor(func(Peer) bool { return time.Since(began) < tc.wellFor })
+			defer resume()
+
+			if waited := time.Since(began); (waited - tc.waits).Abs() > timing.Tick {
+				t.Errorf("%s: the new targets have waited %v, want %v", tc.name, waited, tc.waits)
+			}
+		})
+	}
+}

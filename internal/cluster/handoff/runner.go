@@ -18,6 +18,7 @@ import (
 // Bounds of the asking.
 const (
 	adoptWait      = timing.Slow            // how long new targets wait for the answers under way
+	lastAskWait    = askTimeout             // and for those that give slots up, while their members are well
 	remindInterval = 500 * time.Millisecond // how often the owner of lost slots is reminded
 	// choreRestFactor is the least such interval over what its chores took, up to maxRest. They go through all slots
 	// that are moving, under the lock that every answer needs.
@@ -80,9 +81,9 @@ type Runner struct {
 	closed bool
 	void   context.CancelFunc // ends the Asks of the current targets
 	askCtx context.Context
-	flying map[uint64]bool // Asks that are under way, to members that have not failed
-	quiet  int             // callers of Quiesce that have not resumed
-	taking bool            // a last Ask has left for slots that are not open yet
+	flying map[uint64]Ask // Asks that are under way, to members that have not failed
+	quiet  int            // callers of Quiesce that have not resumed
+	taking bool           // a last Ask has left for slots that are not open yet
 
 	holdingSince time.Time // when the givers were first asked to give the present step up
 	released     Set       // for which last Asks have left, so nobody may be serving them
@@ -100,7 +101,7 @@ type Runner struct {
 func NewRunner(o RunnerOptions) *Runner {
 	o.Peers = cmp.Or(o.Peers, timing.NewPeers())
 	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
-	r := &Runner{o: o, flying: map[uint64]bool{}, agreements: map[uint64]datedAsk{},
+	r := &Runner{o: o, flying: map[uint64]Ask{}, agreements: map[uint64]datedAsk{},
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
@@ -153,12 +154,28 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 // Quiesce lets the Asks under way end, for adoptWait at most, and sends none until resume is
 // called. New targets would void their answers, which may bring entries.
 func (r *Runner) Quiesce() (resume func()) {
+	return r.QuiesceFor(func(Peer) bool { return false })
+}
+
+// QuiesceFor is Quiesce, but waits up to lastAskWait for the members that are giving slots up and are well.
+// If such an answer is void and the slots go to a third node, nobody ever fetches their entries.
+// The wait costs little, since no slot opens anywhere until that member has answered. isWell must not block.
+func (r *Runner) QuiesceFor(isWell func(Peer) bool) (resume func()) {
 	ctx, cancel := context.WithTimeout(r.ctx, adoptWait)
 	defer cancel()
+	end := time.Now().Add(lastAskWait)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.quiet++
 	r.waitWhile(ctx, func() bool { return len(r.flying) > 0 })
+
+	// Nothing here tells when a member's health changes.
+	for r.awaitsEntries(isWell) && time.Now().Before(end) && (r.ctx.Err() == nil) {
+		look, stop := context.WithTimeout(r.ctx, timing.Tick)
+		r.waitWhile(look, func() bool { return r.awaitsEntries(isWell) })
+		stop()
+	}
+
 	clear(r.flying) // nobody waits for these again
 	return func() {
 		r.mu.Lock()
@@ -166,6 +183,17 @@ func (r *Runner) Quiesce() (resume func()) {
 		r.quiet--
 		r.changed.Notify()
 	}
+}
+
+// awaitsEntries tells whether an answer is under way that may export slots to this node. mu is held.
+func (r *Runner) awaitsEntries(isWell func(Peer) bool) bool {
+	for _, a := range r.flying {
+		if a.Last && isWell(a.Targets.Members[a.Targets.index(a.To)]) {
+			return true
+		}
+	}
+
+	return false
 }
 
 // Pause is Quiesce for a process that is about to save. It first completes a takeover that has
@@ -201,7 +229,7 @@ func (r *Runner) depart(ctx context.Context, a Ask, awaited bool) bool {
 		return false
 	}
 	if awaited && a.ID != 0 {
-		r.flying[a.ID] = true
+		r.flying[a.ID] = a
 	}
 	if a.Last && a.ID != 0 && (!r.taking || r.holdingSince.IsZero()) {
 		r.holdingSince = time.Now()

@@ -263,6 +263,9 @@ func (t *target) noteState(slot uint16, from, to slotCopy) {
 		if to == copyInSync { // a final sync has emptied the feed, and the slot is not served any more
 			unqueued = now + 1
 		}
+		if (to == copyPassing) && !t.s.eng.Serving(slot) { // so has the plan, after the slot was given up
+			unqueued = now
+		}
 
 		t.s.missed.end(t, slot, from, t.unqueuedSince(slot, from, unqueued), now)
 		t.s.missed.addOverflow(t, slot)

@@ -197,3 +197,39 @@ func TestLagOfTheLatestHolderFitsIntoAnInventory(t *testing.T) {
 		t.Errorf("the inventory has %+v; want %d first", sent, latest)
 	}
 }
+
+// The agreement that gives a slot away may never arrive. Its copies then take over, and clients renew them.
+func TestCopiesOfASlotThatIsGivenAwayHaveItsAcknowledgedChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStreamTest(t, StreamOptions{})
+		defer s.close()
+
+		s.plan()
+		s.store("login", 1, "v")
+		written := s.from.Now()
+		s.wait(1)
+
+		time.Sleep(100 * time.Millisecond)
+		s.from.SetServing(0, false)
+		s.streams.Plan(Placement{
+			Members: []Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0", Measures: true, Steady: true}, {Peer: s.owner}, {}},
+			Self:    1,
+			Want:    1,
+			Serving: s.from.Serving,
+			Holders: func(_ uint16, room []int) []int { return append(room, 0) },
+			Owner: func(slot uint16) int {
+				if slot == 0 {
+					return 2
+				}
+				return 1
+			},
+		})
+
+		for name, ask := range bothWaysToAsk {
+			lacks := ask(s)(0)
+			if (lacks.Since <= written) || (lacks.Since > s.from.Now()) || (lacks.Len() > 0) {
+				t.Errorf("%s: the copies are said to lack %+v, after a write at %d", name, lacks, written)
+			}
+		}
+	})
+}

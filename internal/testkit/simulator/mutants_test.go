@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,7 @@ type mutant struct {
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
 func TestMutants(t *testing.T) {
-	for _, m := range append(mutants, moveMutants...) {
+	for _, m := range slices.Concat(mutants, moveMutants, handoverMutants) {
 		t.Run(m.name, func(t *testing.T) {
 			overlay := m.plant(t)
 			if m.test != "" {
