@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -21,12 +21,8 @@ import (
 const (
 	// gatherFor is how long changes gather before they are sent.
 	gatherFor = time.Millisecond
-	// beatsPerSecond is the node's budget of heartbeats. With more receivers, each gets one only every few
-	// seconds, up to maxBeatPause: after ten, a receiver takes its stream for abandoned.
-	beatsPerSecond = 8
-	maxBeatPause   = 5
 	// nothingDue is the wait of a stream that has nothing to send before its heartbeat.
-	nothingDue = maxBeatPause * timing.Beat
+	nothingDue = topology.MaxBeatPause
 	// resendMin is the first pause before a Batch is sent again.
 	resendMin = 20 * time.Millisecond
 	// refusedWait is when a slot is offered again that the receiver refused.

@@ -146,6 +146,22 @@ func TestReplicaDoesNotUndoAConfirmedWrite(t *testing.T) {
 	})
 }
 
+func TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner(t *testing.T) {
+	const pause = 800 * time.Millisecond
+
+	withReplicaReads(t, 1, func(f *freezer) {
+		f.sim.Net.Block("a", "b", true)
+		f.sim.Net.Block("a", "c", true)
+		check(f.t, f.sim.Do("a", "DEL", f.keys.Replace("{$a}0")).Err())
+		<-time.After(untilCopied)
+		f.want("GET $a", "A")
+
+		f.sim.Net.Pause("a", true)
+		time.AfterFunc(pause, func() { f.sim.Net.Pause("a", false) })
+		f.wantAfter(pause, "GET {$a}0", "nil")
+	})
+}
+
 func TestReplicaReadsFailNothingInAShortPause(t *testing.T) {
 	const pause = 800 * time.Millisecond
 

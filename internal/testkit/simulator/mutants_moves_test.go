@@ -586,4 +586,12 @@ var moveMutants = []mutant{
 		pkg:   "peer",
 		test:  "TestAConnectionThatLacksAReplyDoesNotKeepAMemberUnreached",
 	},
+	{
+		name:  "a replica that is just back from a cut answers for a slow owner",
+		file:  "../transport/respclient/detour.go",
+		right: "if p.wireTo(owner.addr).mayBeSlow() {",
+		wrong: "if false {",
+		pkg:   "../gateway/proxy",
+		test:  "TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner",
+	},
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // A Pipeline reads from replicas by the rule of copies.go: when the owner has been silent for silentAfter, or
@@ -14,6 +15,9 @@ import (
 
 // MaxReplicaAge is how far a replica may be behind. It outlasts a takeover with the default settings.
 const MaxReplicaAge = 15 * time.Second
+
+// usualLag is how far a sound replica may be behind, beyond the time since its last heartbeat.
+const usualLag = 500 * time.Millisecond
 
 // Replicas is what all Pipelines of a Router share to read from replicas. Their Muxes must have one epoch.
 // Its methods are called under the lock of a Mux, so they must not block.
@@ -52,6 +56,12 @@ func (w *wire) isSilent(now time.Duration) bool {
 	return now < w.downUntil || (w.dialing && now-w.dialedAt >= silentAfter)
 }
 
+// mayBeSlow tells whether a silent node is still connected, and no call has waited for it in vain. A read loses little by waiting
+// for it then. So a replica may not answer that had fallen behind before the silence, as one that is just back from a cut.
+func (w *wire) mayBeSlow() bool {
+	return (w.conn != nil) && (w.p.o.Breaker.Check(w.addr) == nil) && (w.p.o.Breaker.CheckOverdue(w.addr) == nil)
+}
+
 // replicaFor returns where a call should go instead of its owner, or nil, and how far that replica may be behind.
 func (p *Pipeline) replicaFor(c *Call) (holder *wire, age time.Duration) {
 	if !c.MayLag || p.o.Replicas == nil || p.closed || (c.retry != nil && c.retry.ask != "") {
@@ -78,6 +88,9 @@ func (p *Pipeline) replicaFor(c *Call) (holder *wire, age time.Duration) {
 	}
 
 	age = p.o.Replicas.MaxAge(c, heard, now)
+	if p.wireTo(owner.addr).mayBeSlow() {
+		age = min(age, now-heard+topology.BeatPause(len(table.nodes))+usualLag)
+	}
 	if age < time.Millisecond {
 		c.MayLag = false // which spares it this look at every tick
 		c.setback().detoured = true
