@@ -64,3 +64,16 @@ func TestNextOwnerEndsTheExportToAnEarlierTaker(t *testing.T) {
 		t.Errorf("the giver is never told to drop its entries; declined are %v", moves.exports)
 	}
 }
+
+func TestEmptySlotDatesTheHandoverOfItsChanges(t *testing.T) {
+	store := newBitSlots(1)
+	giver := NewBarrier(Peer{nodeID(0), 1}, store, 1, func() time.Time { return time.Unix(1000, 0) })
+	giver.Adopt(targets([]int{0}, []int{0}))
+	store.cell(0).write(0, giver.millis(), true) // a delete
+	giver.Adopt(targets([]int{0, 1}, []int{1}))
+
+	answer, _ := giver.Release(askOf(5))
+	if part := answer.Inventory.Parts[0]; (part.Entries != 0) || (len(part.Changes.Keys) != 1) || (len(part.Handovers) != 1) {
+		t.Errorf("want no entry, one change and one handover: %+v", part)
+	}
+}

@@ -23,7 +23,7 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	}
 	for j := range branches {
 		if other := &branches[j]; j != i && (other.hasChanges() || b.voidedFor(other) != 0) {
-			other = b.unheardOf(other, now)
+			other = b.withoutRepeats(b.unheardOf(other, now))
 			h := horizonOf(now, b, other, covered, &f.Rules)
 			before := f.counted
 			f.against(b.withLaterWrites(other, h.timedAt(1)), other, h)

@@ -42,4 +42,20 @@ var handoverMutants = []mutant{
 		pkg:   "replica",
 		test:  "TestCopiesOfASlotThatIsGivenAwayHaveItsAcknowledgedChanges",
 	},
+	{
+		name:  "a giver's changes count again against a taker that has a warm file",
+		file:  "reconcile/judge.go",
+		right: "b.withoutRepeats(b.unheardOf(other, now))",
+		wrong: "b.unheardOf(other, now)",
+		pkg:   "reconcile",
+		test:  "TestChangesThatCameWithAHandoverCountOnlyOnce",
+	},
+	{
+		name:  "an empty slot does not date its handover",
+		file:  "handoff/export.go",
+		right: "if len(c.Changes.Keys) > 0 {",
+		wrong: "if false {",
+		pkg:   "handoff",
+		test:  "TestEmptySlotDatesTheHandoverOfItsChanges",
+	},
 }

@@ -371,8 +371,8 @@ var mutants = []mutant{
 	{
 		name:    "all that an owner ever wrote counts against copies from a file",
 		file:    "reconcile/judge.go",
-		right:   "other = b.unheardOf(other, now)",
-		wrong:   "",
+		right:   "b.withoutRepeats(b.unheardOf(other, now))",
+		wrong:   "b.withoutRepeats(other)",
 		script:  "away-while-the-stand-in-saves",
 		finding: "lost",
 	},
