@@ -58,4 +58,12 @@ var handoverMutants = []mutant{
 		pkg:   "handoff",
 		test:  "TestEmptySlotDatesTheHandoverOfItsChanges",
 	},
+	{
+		name:  "a node does not say that it is removed",
+		file:  "../node/stop.go",
+		right: "n.control.AnnounceRemoval()",
+		wrong: "",
+		pkg:   "../testkit/clustertest",
+		test:  "TestFullMembersLendNothingWhileANodeIsRemoved",
+	},
 }
