@@ -408,10 +408,13 @@ func (t *target) open(w *writer) time.Duration {
 	return nothingDue
 }
 
+// serves tells whether the entries of a slot are the latest: it is served, or this node has stopped to save it.
+func (s *Streams) serves(slot uint16) bool { return s.eng.Serving(slot) || s.final.Load() }
+
 // openSlot adds a claim or a reset, and reports whether it could.
 func (t *target) openSlot(w *writer, slot uint16, rank int64, interim bool) bool {
 	// Only who serves a slot may begin its copies: DESIGN.md.
-	serving := t.s.eng.Serving(slot) || t.s.final.Load()
+	serving := t.s.serves(slot)
 	if serving && t.claim(w, slot, rank) {
 		return true
 	}

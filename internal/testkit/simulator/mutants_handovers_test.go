@@ -66,4 +66,12 @@ var handoverMutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestFullMembersLendNothingWhileANodeIsRemoved",
 	},
+	{
+		name:  "a replaced node refills copies from entries that wait for their merge",
+		file:  "replica/refill.go",
+		right: "(t.slots.of(k.Slot) == copyFills) && !t.s.serves(k.Slot)",
+		wrong: "false",
+		pkg:   "replica",
+		test:  "TestSlotThatWaitsForItsMergeIsNotRefilled",
+	},
 }
