@@ -12,6 +12,7 @@ import (
 type cell struct {
 	value int // 0: there is none
 	to    Export
+	offer Export // may take the place of to
 
 	gen        int // counts the windows of the slot
 	open       bool
@@ -44,7 +45,7 @@ func (s *bitSlots) Serving(slot uint16) bool         { return s.on[slot] }
 func (s *bitSlots) SetServing(slot uint16, on bool)  { s.on[slot] = on }
 func (s *bitSlots) SetReplica(uint16, bool)          {}
 func (s *bitSlots) Keys(slot uint16) int64           { return int64(min(s.cells[slot].value, 1)) }
-func (s *bitSlots) Export(slot uint16, to Export)    { s.cells[slot].to = to }
+func (s *bitSlots) Export(slot uint16, to Export)    { s.cells[slot].export(to) }
 func (s *bitSlots) Lend(slot uint16, to Export)      { s.Export(slot, to) }
 func (s *bitSlots) Retain(slot uint16, to Export)    { s.Export(slot, to) }
 func (s *bitSlots) Evicts() bool                     { return true }
@@ -54,6 +55,17 @@ func (s *bitSlots) TrimChanges(uint16, int64)        {}
 func (s *bitSlots) SetLent(uint16, bool)             {}
 func (s *bitSlots) Full() bool                       { return false }
 func (s *bitSlots) LastGiven(Peer) (never time.Time) { return never }
+
+func (s *bitSlots) Offer(slot uint16, to Export) bool {
+	s.cells[slot].offer = to
+
+	return s.cells[slot].to != Export{}
+}
+
+func (c *cell) export(to Export) {
+	c.to = to
+	c.offer = Export{}
+}
 
 func (s *bitSlots) RecentPurges([]engine.Purge) []engine.Purge { return nil }
 
@@ -67,7 +79,8 @@ func (s *bitSlots) DeclineBackup(slot uint16, offer Export, _ uint64) { s.Declin
 
 func (s *bitSlots) DropSlot(slot uint16, _ Reason) {
 	c := s.cell(slot)
-	c.value, c.open, c.to = 0, false, Export{}
+	c.value, c.open = 0, false
+	c.export(Export{})
 }
 
 func (s *bitSlots) Remove(slot uint16, f reconcile.Filter, _ Reason) {
@@ -163,7 +176,7 @@ func (c *cell) write(version int, at int64, listed bool) {
 }
 
 func (c *cell) fingerprint(b []byte) []byte {
-	b = append(b, byte(c.value), byte(c.gen), byte(c.from.Ask), c.from.Peer.ID[19], byte(c.to.Ask), c.to.Peer.ID[19])
+	b = append(b, byte(c.value), byte(c.gen), byte(c.from.Ask), c.from.Peer.ID[19], byte(c.to.Ask), c.to.Peer.ID[19], byte(c.offer.Ask), c.offer.Peer.ID[19])
 	for _, bit := range []bool{c.open, c.touched, c.changed, c.at != 0} {
 		b = append(b, byte(b2i(bit)))
 	}

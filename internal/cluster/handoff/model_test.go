@@ -165,6 +165,9 @@ func (w *world) deliverTake(m message) {
 	if !m.answer {
 		given := -1
 		want := Export{Peer{nodeID(m.from), m.boot}, m.ask.ID}
+		if (c.offer == want) && (c.to != Export{}) {
+			c.export(want)
+		}
 		if !w.slots[m.to].on[m.slot] && c.to == want {
 			if w.take(m.to, m.slot) {
 				return // it is on its way to the giver

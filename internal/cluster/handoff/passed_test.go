@@ -77,3 +77,14 @@ func TestEmptySlotDatesTheHandoverOfItsChanges(t *testing.T) {
 		t.Errorf("want no entry, one change and one handover: %+v", part)
 	}
 }
+
+func TestThirdNodeGetsTheEntriesOfAnAgreementThatNeverArrived(t *testing.T) {
+	w, b, _ := giver()
+	b.Release(askOf(5))
+
+	settle(w, targets([]int{0, 1, 2}, []int{2}))
+	w.fetchAll()
+	if got := w.slots[2].cell(0).value; got != 1 {
+		t.Errorf("the next owner has the value %d, want 1", got)
+	}
+}

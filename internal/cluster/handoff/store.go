@@ -49,6 +49,8 @@ type Slots interface {
 	Lend(slot uint16, c Export)
 	// Retain is Lend for entries that stay as copies, also those that the taker says it has.
 	Retain(slot uint16, c Export)
+	// Offer lets another process take the place of the slot's present taker, should it ask for entries; false if it cannot.
+	Offer(slot uint16, to Export) bool
 	LastGiven(to Peer) time.Time
 	// Import lets the slot take entries from another process, after those that it takes from already.
 	Import(slot uint16, in Import)

@@ -41,11 +41,12 @@ func (t *Transfer) StandBy(slot uint16, to []handoff.Export) {
 	}
 }
 
-// exportBackup precedes an answer about a slot. It begins the export if the question is for a backup.
+// exportBackup precedes an answer about a slot. It begins the export if the question is for a backup, or takes up an offer.
 func (t *Transfer) exportBackup(slot uint16, asked handoff.Export) {
 	if t.exported(slot, asked) {
 		return
 	}
+	t.takeOffer(slot, asked)
 
 	s := &t.standbys
 	s.mu.Lock()

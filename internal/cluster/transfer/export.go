@@ -421,9 +421,15 @@ type importer struct {
 
 // beginExport exports a slot; l is nil if its entries are given.
 func (t *Transfer) beginExport(slot uint16, c handoff.Export, l *loan) {
-	had, to := uint64(t.Keys(slot)), c.Peer
+	had := uint64(t.Keys(slot))
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.addOutgoing(c.Peer, slot, &outgoing{loan: l}, had)
+	t.table().exported[slot].Store(&c)
+}
+
+// addOutgoing notes a slot with so many keys for a taker. mu is held.
+func (t *Transfer) addOutgoing(to handoff.Peer, slot uint16, out *outgoing, had uint64) {
 	g := t.importers[to]
 	if g == nil {
 		t.changes++
@@ -432,15 +438,20 @@ func (t *Transfer) beginExport(slot uint16, c handoff.Export, l *loan) {
 	}
 	g.slots++
 	g.had += had
-	g.outgoing[slot] = &outgoing{loan: l}
+	g.outgoing[slot] = out
 	g.hot.Add(slot)
-	t.table().exported[slot].Store(&c)
 }
 
 // endExport notes that an export has ended.
 func (t *Transfer) endExport(to handoff.Peer, slot uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.removeOutgoing(to, slot)
+}
+
+// removeOutgoing runs under mu.
+func (t *Transfer) removeOutgoing(to handoff.Peer, slot uint16) {
+	delete(t.offers, slot)
 	g := t.importers[to]
 	if g == nil {
 		return

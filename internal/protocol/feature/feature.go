@@ -86,6 +86,8 @@ const (
 	KeyPages = FilledSlots
 	// DatedTaken adds an Ask to RC.TAKEN.
 	DatedTaken = FilledSlots
+	// OfferedExports lists among the exports of an agreement those that an earlier taker may not have heard of.
+	OfferedExports = FilledSlots
 
 	// Current is the level of this build.
 	Current = FilledSlots

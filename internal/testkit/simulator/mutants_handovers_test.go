@@ -74,4 +74,12 @@ var handoverMutants = []mutant{
 		pkg:   "replica",
 		test:  "TestSlotThatWaitsForItsMergeIsNotRefilled",
 	},
+	{
+		name:  "nobody fetches what was exported to a taker that never heard of it",
+		file:  "handoff/open.go",
+		right: "acceptOffers(b, slot, lost)",
+		wrong: "",
+		pkg:   "handoff",
+		test:  "TestThirdNodeGetsTheEntriesOfAnAgreementThatNeverArrived",
+	},
 }
