@@ -88,3 +88,28 @@ func TestThirdNodeGetsTheEntriesOfAnAgreementThatNeverArrived(t *testing.T) {
 		t.Errorf("the next owner has the value %d, want 1", got)
 	}
 }
+
+// The taker has failed before it could say that it has the slot, and the next owner has its copies.
+func TestGiversChangesCostTheCopiesOfItsTakerNoKey(t *testing.T) {
+	taker := Peer{nodeID(1), 1}
+
+	for _, claimed := range []bool{false, true} {
+		store := newBitSlots(1)
+		giver := NewBarrier(Peer{nodeID(0), 1}, store, 1, func() time.Time { return time.Unix(1000, 0) })
+		giver.Adopt(targets([]int{0}, []int{0}))
+		store.cell(0).write(1, giver.millis(), true)
+
+		giver.o = RunnerOptions{Steady: func(Peer) bool { return true }, HoldsCopies: func(Peer, uint16) bool { return false }}
+		giver.Adopt(targets([]int{0, 1, 2}, []int{1}))
+		giver.Release(askOf(5))
+		if claimed {
+			giver.ClaimReserve(taker, 0, false, reconcile.Filter{})
+		}
+
+		giver.Adopt(targets([]int{0, 2}, []int{2}))
+		answer, _ := giver.Release(Request{From: Peer{nodeID(2), 1}, Ranges: slot0, Last: true, Ask: 1})
+		if part := answer.Inventory.Parts[0]; (len(part.Changes.Keys) > 0) && (part.Entries == 0) {
+			t.Errorf("claimed: %v; a change is reported without its entry: %+v", claimed, part)
+		}
+	}
+}

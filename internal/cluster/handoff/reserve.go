@@ -149,6 +149,14 @@ func (b *Barrier) expireReserves() {
 	}
 }
 
+// outdatesCopies tells whether the reserve of a vanished taker has to go to the next owner, even if that has copies itself.
+// Its export would else be reported with its changes but no entries, and those keys be removed from the copies.
+func outdatesCopies(b *Barrier, slot uint16) bool {
+	c, exported := b.exported[slot]
+
+	return exported && (len(c.Changes.Keys) > 0) && b.copies.Reserve(slot) && !b.alive(c.Peer)
+}
+
 // promoteReserve prepares a reserve for taking over as the branch with history h, and returns that history.
 func (b *Barrier) promoteReserve(slot uint16, h reconcile.History) reconcile.History {
 	// The owner could not name the keys of a prefix that it had not fetched yet.

@@ -82,4 +82,12 @@ var handoverMutants = []mutant{
 		pkg:   "handoff",
 		test:  "TestThirdNodeGetsTheEntriesOfAnAgreementThatNeverArrived",
 	},
+	{
+		name:  "a giver's changes remove keys from the copies of its taker",
+		file:  "handoff/release.go",
+		right: "if outdatesCopies(b, slot) {",
+		wrong: "if false {",
+		pkg:   "handoff",
+		test:  "TestGiversChangesCostTheCopiesOfItsTakerNoKey",
+	},
 }
