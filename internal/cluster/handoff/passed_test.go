@@ -39,7 +39,8 @@ func TestNextOwnerEndsTheExportToAnEarlierTaker(t *testing.T) {
 		next := targets([]int{0, 1, 2}, []int{owner})
 		var asks []Ask
 		for i, b := range nodes {
-			if own := b.Adopt(next); i == owner {
+			own := b.Adopt(next)
+			if i == owner {
 				asks = own
 			}
 		}
