@@ -158,7 +158,7 @@ func (r *Runner) Quiesce() (resume func()) {
 }
 
 // QuiesceFor is Quiesce, but waits up to lastAskWait for the members that are giving slots up and are well.
-// If such an answer is void and the slots go to a third node, nobody ever fetches their entries.
+// If such an answer is void and the slots go to a third node, that one cannot always accept their entries: unheard.go.
 // The wait costs little, since no slot opens anywhere until that member has answered. isWell must not block.
 func (r *Runner) QuiesceFor(isWell func(Peer) bool) (resume func()) {
 	ctx, cancel := context.WithTimeout(r.ctx, adoptWait)
