@@ -147,6 +147,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		WaitForHungNodes:  keys.FailFast == "off",
 		FailHungSooner:    keys.FailFast == "on",
 		ReplicaReads:      keys.ReplicaReads,
+		CurrentReplicas:   keys.CurrentReplicas,
 		Listener:          self.Listener(inplace.Proxy),
 		MemcachedListener: self.Listener(inplace.Memcached),
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),

@@ -51,6 +51,8 @@ type Options struct {
 	FailHungSooner bool
 	// ReplicaReads lets a replica answer reads while their owner is silent.
 	ReplicaReads bool
+	// CurrentReplicas leaves a read to a slow owner if its replica was behind before the silence.
+	CurrentReplicas bool
 	// Split says which transactions across slots run slot by slot. Default SplitWrites.
 	Split Splitting
 	// CloseAfterGap closes the subscribers that may have missed a message.
@@ -169,7 +171,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.miss.Store(o.MissOnFailure)
 	p.splitMode.Store(cmp.Or(o.Split, SplitWrites))
 	if o.ReplicaReads {
-		p.replicas = new(replicaReads)
+		p.replicas = &replicaReads{onlyCurrent: o.CurrentReplicas}
 	}
 	p.params = p.newParams()
 	if o.Plan != nil {

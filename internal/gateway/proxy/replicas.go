@@ -29,6 +29,8 @@ const unseenLag = 100 * time.Millisecond
 type replicaReads struct {
 	written  [allCell + 1]writeCell
 	answered atomic.Int64
+
+	onlyCurrent bool // see Options.CurrentReplicas
 }
 
 // writeCell is what is known of the writes to some keys. Its times count from Proxy.started; 0: never.
@@ -133,6 +135,9 @@ func (s *replicaReads) MaxAge(call *respclient.Call, heard, now time.Duration) t
 
 	return max(age-unseenLag, 0)
 }
+
+// OnlyCurrent implements respclient.Replicas.
+func (s *replicaReads) OnlyCurrent() bool { return s.onlyCurrent }
 
 // Answered implements respclient.Replicas.
 func (s *replicaReads) Answered() { s.answered.Add(1) }

@@ -146,19 +146,36 @@ func TestReplicaDoesNotUndoAConfirmedWrite(t *testing.T) {
 	})
 }
 
-func TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner(t *testing.T) {
-	const pause = 800 * time.Millisecond
+// withLaggingReplica deletes {$a}0 at its owner, whose replica does not hear of that.
+func withLaggingReplica(t *testing.T, onlyCurrent bool, test func(*freezer)) {
+	withReplicas(t, 1, Options{ReplicaReads: true, CurrentReplicas: onlyCurrent}, func(f *freezer) {
+		f.want("SET {$a}0 old", "OK")
+		<-time.After(untilCopied)
 
-	withReplicaReads(t, 1, func(f *freezer) {
 		f.sim.Net.Block("a", "b", true)
 		f.sim.Net.Block("a", "c", true)
 		check(f.t, f.sim.Do("a", "DEL", f.keys.Replace("{$a}0")).Err())
 		<-time.After(untilCopied)
 		f.want("GET $a", "A")
 
+		test(f)
+	})
+}
+
+func TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner(t *testing.T) {
+	const pause = 800 * time.Millisecond
+
+	withLaggingReplica(t, true, func(f *freezer) {
 		f.sim.Net.Pause("a", true)
 		time.AfterFunc(pause, func() { f.sim.Net.Pause("a", false) })
 		f.wantAfter(pause, "GET {$a}0", "nil")
+	})
+}
+
+func TestReplicaThatIsBehindAnswersForASilentOwnerByDefault(t *testing.T) {
+	withLaggingReplica(t, false, func(f *freezer) {
+		f.sim.Net.Pause("a", true)
+		f.wantAfter(untilReplica, "GET $a", "A")
 	})
 }
 

@@ -25,6 +25,7 @@ type Proxy struct {
 	IdleTimeout       time.Duration // of proxy-addr
 	FailFast          string
 	ReplicaReads      bool
+	CurrentReplicas   bool
 }
 
 // Upstream says how a proxy reaches the servers behind it.
@@ -56,6 +57,8 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "fail commands at once while their node hangs: with auto after a silence of 3s or of timeout, whichever is longer; with on already once a command and then a PING have timed out"},
 		{Name: "replica-reads", Default: "off", Example: "on", Kind: toggle(&p.ReplicaReads),
 			Usage: "let the proxy read from a replica once the owner has been silent for 300ms; the answer can be up to 15s behind writes that go past this proxy"},
+		{Name: "current-replicas", Default: "off", Example: "on", Kind: toggle(&p.CurrentReplicas),
+			Usage: "with replica-reads, let a read wait for a slow owner if its replica was already behind, as after a cut; it fails if the owner stays silent"},
 		{Name: "split-transactions", Default: "on", Example: "all", Kind: toggleOr("all", &p.SplitTransactions),
 			Usage: "run a transaction across slots without WATCH as one for each slot: with on if it holds only reads, or only unconditional writes, deletes and expiries, with all always; off answers CROSSSLOT, also to RENAME"},
 		{Name: "on-message-gap", Default: "log", Example: "close", Kind: oneOf(&p.OnMessageGap, "log", "close"),

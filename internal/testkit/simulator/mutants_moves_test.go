@@ -589,7 +589,7 @@ var moveMutants = []mutant{
 	{
 		name:  "a replica that is just back from a cut answers for a slow owner",
 		file:  "../transport/respclient/detour.go",
-		right: "if p.wireTo(owner.addr).mayBeSlow() {",
+		right: "if p.o.Replicas.OnlyCurrent() && p.wireTo(owner.addr).mayBeSlow() {",
 		wrong: "if false {",
 		pkg:   "../gateway/proxy",
 		test:  "TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner",

@@ -25,6 +25,8 @@ type Replicas interface {
 	// MaxAge returns how far a replica may be behind to answer a call, whose owner has been silent since
 	// heard. With 0 none may.
 	MaxAge(c *Call, heard, now time.Duration) time.Duration
+	// OnlyCurrent tells whether a read should rather wait for a slow owner than go to a replica that was behind already.
+	OnlyCurrent() bool
 	// Answered counts a read that has ended at a replica.
 	Answered()
 }
@@ -56,8 +58,7 @@ func (w *wire) isSilent(now time.Duration) bool {
 	return now < w.downUntil || (w.dialing && now-w.dialedAt >= silentAfter)
 }
 
-// mayBeSlow tells whether a silent node is still connected, and no call has waited for it in vain. A read loses little by waiting
-// for it then. So a replica may not answer that had fallen behind before the silence, as one that is just back from a cut.
+// mayBeSlow tells whether a silent node is still connected, and no call has waited for it in vain.
 func (w *wire) mayBeSlow() bool {
 	return (w.conn != nil) && (w.p.o.Breaker.Check(w.addr) == nil) && (w.p.o.Breaker.CheckOverdue(w.addr) == nil)
 }
@@ -88,7 +89,7 @@ func (p *Pipeline) replicaFor(c *Call) (holder *wire, age time.Duration) {
 	}
 
 	age = p.o.Replicas.MaxAge(c, heard, now)
-	if p.wireTo(owner.addr).mayBeSlow() {
+	if p.o.Replicas.OnlyCurrent() && p.wireTo(owner.addr).mayBeSlow() {
 		age = min(age, now-heard+topology.BeatPause(len(table.nodes))+usualLag)
 	}
 	if age < time.Millisecond {
