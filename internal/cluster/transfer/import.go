@@ -208,7 +208,7 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 	switch {
 	case errors.Is(err, errNotExported):
 		// The others come first: after a cut, the last batch of this source may be under way for seconds.
-		t.fetchQueued(ctx, w, slices.Concat(got.absent, got.unanswered))
+		t.fetchQueued(ctx, w, slices.Concat(got.absent, got.refused, got.unanswered))
 		if w.awaitBatch(ctx) {
 			w.drain(true)
 		}
@@ -217,8 +217,13 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 		w.src.mute()
 	case len(got.unanswered) == 0:
 		t.figures.misses.Add(uint64(len(got.absent)))
-		if len(got.absent) > 0 && w.awaitBatch(ctx) {
-			w.mark(t.fetchQueued(ctx, w, got.absent)...)
+
+		lacking := got.absent
+		if w.shared.Load() {
+			lacking = append(lacking, got.refused...)
+		}
+		if len(lacking) > 0 && w.awaitBatch(ctx) {
+			w.mark(t.fetchQueued(ctx, w, lacking)...)
 		}
 	}
 }

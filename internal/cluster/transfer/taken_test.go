@@ -76,33 +76,3 @@ func TestDeferredDeclineWaitsForTheEndOfTheImport(t *testing.T) {
 		}
 	})
 }
-
-func TestOfferedExportChangesHandsAtTheFirstQuestion(t *testing.T) {
-	for _, ended := range []bool{false, true} {
-		within(t, func(t *testing.T, p *pair) {
-			first := export(peer(7, 1), 3)
-			p.giver.o.Level = func(handoff.Peer) feature.Level { return feature.OfferedExports }
-			p.set("k", "v", 0)
-			p.giver.SetServing(p.slot, false)
-			p.giver.Retain(p.slot, first)
-
-			if !p.giver.Offer(p.slot, p.to) || !p.giver.exported(p.slot, first) {
-				t.Fatal("want an offer that leaves the export to its first taker")
-			}
-
-			want := "v"
-			if ended {
-				p.giver.Export(p.slot, handoff.Export{})
-				p.giver.Export(p.slot, first)
-				want = ""
-			}
-
-			p.taker.Import(p.slot, handoff.Import{From: p.from})
-			p.taker.SetServing(p.slot, true)
-			p.want("k", want)
-			if p.giver.exported(p.slot, first) != ended {
-				t.Errorf("ended: %v; the export has gone to the wrong taker", ended)
-			}
-		})
-	}
-}

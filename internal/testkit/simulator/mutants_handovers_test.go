@@ -90,4 +90,20 @@ var handoverMutants = []mutant{
 		pkg:   "handoff",
 		test:  "TestGiversChangesCostTheCopiesOfItsTakerNoKey",
 	},
+	{
+		name:  "a later agreement voids an offer that was accepted",
+		file:  "transfer/offer.go",
+		right: "if o.of != present {",
+		wrong: "if true {",
+		pkg:   "transfer",
+		test:  "TestOfferOutlastsLaterAgreements",
+	},
+	{
+		name:  "a key that is outdated at one source is not asked of the next",
+		file:  "transfer/import.go",
+		right: "lacking = append(lacking, got.refused...)",
+		wrong: "",
+		pkg:   "transfer",
+		test:  "TestKeyThatIsOutdatedAtOneSourceComesFromTheNextAtOnce",
+	},
 }
