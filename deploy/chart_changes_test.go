@@ -7,7 +7,8 @@ import (
 
 func tryUpgrade(r *release) {
 	r.provide("")
-	r.run("helm install ringcache %s/earlier/dist/ringcache-0.2.0.tgz --wait %s --set config.await-members=20s", *work, withoutVolumes+small)
+	const earlierValues = "grep -v current-replicas deploy/production/helm-values.yaml"
+	r.run("%s | helm install ringcache %s/earlier/dist/ringcache-0.2.0.tgz --wait -f - %s --set config.await-members=20s", earlierValues, *work, small)
 	password := r.password()
 	v := r.visit("ringcache")
 	v.fill(20)

@@ -79,9 +79,12 @@ func wantProduction(t *testing.T, recipe, command string, got map[string]string,
 		t.Fatalf("%s has only %v", file, want)
 	}
 
-	// A node without a proxy warns of a timeout, so only the proxy's file has it.
+	// A node without a proxy warns of a timeout, so only the proxy's file has it. The same goes for current-replicas,
+	// which would keep such a node from going back to 0.2.0.
 	if got["proxy-addr"] != "" {
-		want["timeout"] = settingsOf(t, secretsOfARecipe, "ringcache", "proxy", "--config", repository+proxyFile)["timeout"]
+		ofProxy := settingsOf(t, secretsOfARecipe, "ringcache", "proxy", "--config", repository+proxyFile)
+		want["timeout"] = ofProxy["timeout"]
+		want["current-replicas"] = ofProxy["current-replicas"]
 	}
 
 	for _, key := range free {
@@ -154,7 +157,7 @@ func TestKubernetesRecipesHaveTheProductionSettings(t *testing.T) {
 
 	chart := []string{"serve", "--profile", values.Profile}
 	for key, value := range values.Config {
-		chart = append(chart, "--"+key, value)
+		chart = append(chart, "--"+key+"="+value)
 	}
 
 	manifest := readRecipe(t, "docs/kubernetes.yaml")

@@ -23,6 +23,7 @@ x-node: &node
     RINGCACHE_ON_MESSAGE_GAP: close
     RINGCACHE_PUBSUB_COUNTS: all
     RINGCACHE_TIMEOUT: 2500ms # of the built-in proxy, as in ../production/proxy.yaml
+    RINGCACHE_CURRENT_REPLICAS: "on" # likewise
     RINGCACHE_ADMIN: 127.0.0.1:8500 # console.yaml opens the console; Prometheus needs 0.0.0.0:8500
     # Where and how the nodes run.
     RINGCACHE_ADDR: ":7001"

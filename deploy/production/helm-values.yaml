@@ -8,3 +8,4 @@ config:
   # Each pod is also a proxy, so the service has one address for any Redis client.
   proxy-addr: ":6379"
   timeout: 2500ms # of that proxy; proxy.yaml explains it
+  current-replicas: "on" # likewise

@@ -8,6 +8,8 @@ upstream: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
 
 # Read from replicas while a node is silent.
 profile: production
+# But not from one that was already behind, as after a cut. Such a read waits for its node. Release 0.2.0 refuses this line.
+current-replicas: on
 # Close subscribers that may have missed messages, so that they know.
 on-message-gap: close
 # PUBSUB counts the subscribers of all proxies, as Socket.IO needs.

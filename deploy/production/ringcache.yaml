@@ -32,7 +32,7 @@ admin: 127.0.0.1:8500
 on-message-gap: close
 # And PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
 pubsub-counts: all
-# With proxy-addr, also set "timeout: 2500ms", which proxy.yaml explains.
+# With proxy-addr, also set "timeout: 2500ms" and "current-replicas: on", which proxy.yaml explains.
 
 # TLS, with passwords for clients. Turning it on later means stopping the whole cluster.
 #tls-cert: /etc/ringcache/node.pem
