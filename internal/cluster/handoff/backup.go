@@ -103,11 +103,12 @@ func (b *Barrier) callOff(slot uint16) {
 	}
 }
 
-// revive lets the backup of a vanished giver take over like any copies.
+// revive lets the backup of a vanished giver take over like any copies. It answers no read before that,
+// since the taker may have served the slot.
 func (b *Barrier) revive(slot uint16) {
 	if b.state(slot).isBackup() && b.copies.sender(slot) == b.backups[slot].giver {
-		// Reads must not see the keys that a final sync has named.
-		revived := holding{state: Replica, sender: b.copies.holding(slot).sender}
+		// Nobody must fetch the keys that a final sync has named.
+		revived := holding{state: Lagging, sender: b.copies.holding(slot).sender}
 		b.transition(slot, revived, func() { b.slots.RemoveKeys(slot, b.inSync[slot].lagging) })
 	}
 }

@@ -33,8 +33,8 @@ const (
 
 	// Replica entries follow those of the sender, and take over if it vanishes. So do those of the next four states.
 	Replica
-	// Lagging is a Replica whose sender has given the slot to this node, and has named keys whose last changes
-	// did not arrive. It must answer no read until those are removed (insync.go).
+	// Lagging is a Replica that may lack changes, and answers no read. Its sender has given the slot to this node and has
+	// named keys whose last changes did not arrive (insync.go), or has died after it gave the slot to a third (backup.go).
 	Lagging
 	// Unclaimed is a Reserve that no stream feeds yet. It hears of no change, so it lasts for claimWithin only.
 	Unclaimed
@@ -70,8 +70,8 @@ var states = [...]struct {
 	Inherited:  {"inherited", []State{Empty, Parked, Exported, Reserve}},
 	Reserve:    {"reserve", []State{Empty, Parked, Exported, Replica, Unclaimed, Backup}},
 	Passing:    {"passing", []State{Empty, CalledOff, Backup}},
-	CalledOff:  {"called_off", []State{Empty, Parked, Replica, Unclaimed, Backup}},
-	Backup:     {"backup", []State{Empty, Parked, Replica, Unclaimed}},
+	CalledOff:  {"called_off", []State{Empty, Parked, Lagging, Unclaimed, Backup}},
+	Backup:     {"backup", []State{Empty, Parked, Lagging, Unclaimed}},
 }
 
 func (s State) String() string { return states[s].name }

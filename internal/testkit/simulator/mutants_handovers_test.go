@@ -106,4 +106,12 @@ var handoverMutants = []mutant{
 		pkg:   "transfer",
 		test:  "TestKeyThatIsOutdatedAtOneSourceComesFromTheNextAtOnce",
 	},
+	{
+		name:  "the backup of a dead giver answers reads that its taker has outdated",
+		file:  "handoff/backup.go",
+		right: "holding{state: Lagging,",
+		wrong: "holding{state: Replica,",
+		pkg:   "handoff",
+		test:  "TestBackupOfADeadGiverTakesOverButAnswersNoRead",
+	},
 }
