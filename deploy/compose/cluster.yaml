@@ -11,6 +11,7 @@
 #     docker compose up --build --force-recreate --no-deps --wait $node &&
 #       docker compose exec $node ringcache cluster wait --replicated --nodes 3 --timeout 1h || break
 #   done
+#   docker compose up --build --no-deps --wait proxy # an older image may refuse a newer proxy.yaml
 name: ringcache-cluster
 
 x-node: &node

@@ -92,11 +92,11 @@ func (d *Dispatcher) isLatest(of handoff.Peer, slot uint16) (latest, last bool) 
 	p := d.cluster.Routes()
 	owner := p.View.OwnerMember(slot)
 	switch {
-	case owner == nil:
+	case (owner == nil) || d.cluster.Barrier.Copies().Lagging(slot):
 		return false, false
 	case owner.ID == p.Self.ID:
 		i, in := p.View.Index(of.ID)
-		latest = (!in || p.View.Member(i).Boot != of.Boot) && !d.cluster.Barrier.Copies().Lagging(slot)
+		latest = !in || p.View.Member(i).Boot != of.Boot
 		return latest, latest && !d.cluster.Barrier.Copies().Second(slot)
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false

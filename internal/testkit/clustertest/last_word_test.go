@@ -3,7 +3,10 @@ package clustertest
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -105,4 +108,57 @@ func TestBackupsReplaceAGiverWhoeverHearsOfItsDeathFirst(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The holders of the backups are to own the slots next, and wait for the taker's agreement.
+func TestBackupsOfADeadGiverHideNoWriteOfItsTaker(t *testing.T) {
+	holders := []string{"b", "c", "d"}
+
+	simulate(t, func(t *testing.T, s *Sim) {
+		slowlyMoving(t, s, "keep", holders...)
+		muted := addMutableGiver(t, s)
+		hurry(s)
+		pass(10 * time.Second)
+
+		var keys []string
+		for i := range 500 {
+			keys = append(keys, fmt.Sprint("moved:", i))
+			s.Follow(3, "b", "SET", keys[i], "old")
+		}
+		copied(t, s, 1, "a", "b", "c", "d")
+
+		muted.Store(true)
+		taker := openReplica(t, s, 1, "e", "b").Node
+		taker.Transfer().SetPaused(true)
+		pass(3 * time.Second)
+
+		keys = slices.DeleteFunc(keys, func(key string) bool { return s.Do("e", "SET", key, "new").Text() != "OK" })
+		if len(keys) == 0 {
+			t.Fatal("no key has moved")
+		}
+
+		s.Kill("a")
+		if err := taker.SetWeight(0); err != nil {
+			t.Fatal(err)
+		}
+		pass(time.Second)
+
+		s.Net.Latency(100 * time.Millisecond)
+		for _, at := range holders {
+			s.Rumours.Bury(s.ID(at), s.ID("a"))
+		}
+		pass(50 * time.Millisecond)
+
+		var reads sync.WaitGroup
+		for _, at := range holders {
+			for _, key := range keys {
+				reads.Go(func() {
+					if s.Do(at, "GET", key).Text() == "old" {
+						t.Errorf("%s answers with the old value of %s", at, key)
+					}
+				})
+			}
+		}
+		reads.Wait()
+	})
 }

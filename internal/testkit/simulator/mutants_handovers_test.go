@@ -111,7 +111,7 @@ var handoverMutants = []mutant{
 		file:  "handoff/backup.go",
 		right: "holding{state: Lagging,",
 		wrong: "holding{state: Replica,",
-		pkg:   "handoff",
-		test:  "TestBackupOfADeadGiverTakesOverButAnswersNoRead",
+		pkg:   "../testkit/clustertest",
+		test:  "TestBackupsOfADeadGiverHideNoWriteOfItsTaker",
 	},
 }
