@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
@@ -22,6 +23,9 @@ const (
 
 	// laggingWait bounds how long an agreement waits for its lagging keys. Nobody serves its slots meanwhile.
 	laggingWait = 2 * timing.Tick
+	// slowTakerWait takes its place for kept copies if it is the taker that is slow, which would not serve the slots
+	// meanwhile either. The agreement must still arrive within its two seconds.
+	slowTakerWait = timing.Answer + timing.Slow
 )
 
 // FinalSync implements handoff.Syncer: it puts all changes into the queue, of which those that
@@ -74,11 +78,16 @@ func (s *Streams) StillLagging(p handoff.Peer, lagging []handoff.SlotKey) []hand
 	}
 
 	t := targets[i]
-	ctx, cancel := context.WithTimeout(t.ctx, laggingWait)
-	defer cancel()
-
+	before, _ := t.positions()
 	goal := t.hurry()
-	if !await.Until(ctx, s.moved.Changed, func() bool { return t.hasAcknowledged(goal) }) {
+
+	arrived := s.awaitAcknowledged(t, goal, laggingWait)
+	acked, sent := t.positions()
+	backlogged := (acked > before) && (sent < goal)
+	if !arrived && s.o.Kept && !backlogged {
+		arrived = s.awaitAcknowledged(t, goal, slowTakerWait-laggingWait)
+	}
+	if !arrived {
 		return lagging
 	}
 
@@ -89,9 +98,20 @@ func (s *Streams) StillLagging(p handoff.Peer, lagging []handoff.SlotKey) []hand
 	return slices.DeleteFunc(lagging, func(k handoff.SlotKey) bool { return t.slots.of(k.Slot) == copyInSync })
 }
 
-func (t *target) hasAcknowledged(position uint64) bool {
+func (s *Streams) awaitAcknowledged(t *target, position uint64, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(t.ctx, limit)
+	defer cancel()
+
+	return await.Until(ctx, s.moved.Changed, func() bool {
+		acked, _ := t.positions()
+		return acked >= position
+	})
+}
+
+// positions returns how far the changes in the queue are acknowledged, and sent.
+func (t *target) positions() (acked, sent uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return t.queue.acked >= position
+	return t.queue.acked, t.queue.taken
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -197,6 +198,66 @@ func TestAgreementNamesOnlyKeysThatCannotArriveInTime(t *testing.T) {
 				}
 				if c.named == 0 {
 					m.same()
+				}
+			})
+		})
+	}
+}
+
+// The taker removes a named key, so the giver's failure right after the handover would lose a session that was only renewed.
+func TestAgreementWaitsForASlowTakerOfKeptCopies(t *testing.T) {
+	const slot = 5
+	taker := handoff.Peer{ID: nodeID(0), Boot: 1}
+
+	silentFor := func(d time.Duration) func(*moveTest) {
+		return func(m *moveTest) {
+			end := time.Now().Add(d)
+			m.setFault(func(*Batch) (error, error) {
+				if time.Now().Before(end) {
+					return errors.New("away"), nil
+				}
+				return nil, nil
+			})
+		}
+	}
+	backlog := func(m *moveTest) {
+		m.setFault(func(*Batch) (error, error) {
+			time.Sleep(20 * time.Millisecond)
+			return nil, nil
+		})
+		for i := range 200 {
+			m.write(slot, fmt.Sprint("large", i), strings.Repeat("x", 100<<10))
+		}
+	}
+
+	for name, c := range map[string]struct {
+		kept  bool
+		fault func(*moveTest)
+		named bool
+		limit time.Duration
+	}{
+		"a pause":                    {kept: true, fault: silentFor(500 * time.Millisecond), limit: slowTakerWait},
+		"a pause, with fading":       {fault: silentFor(500 * time.Millisecond), named: true, limit: laggingWait},
+		"a taker that stays silent":  {kept: true, fault: silentFor(time.Hour), named: true, limit: slowTakerWait},
+		"a stream with much to send": {kept: true, fault: backlog, named: true, limit: laggingWait},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newMoveTest(t, 1, StreamOptions{Kept: c.kept})
+				defer m.close()
+				m.copy()
+				time.Sleep(250 * time.Millisecond)
+
+				c.fault(m)
+				m.write(slot, "session", "renewed")
+				var slots handoff.Set
+				slots.Add(slot)
+				_, lagging := m.streams.FinalSync(taker, &slots)
+
+				began := time.Now()
+				named := m.streams.StillLagging(taker, lagging)
+				if took := time.Since(began); ((len(named) > 0) != c.named) || (took > c.limit) {
+					t.Errorf("%d keys are named after %v; want any: %v, within %v", len(named), took, c.named, c.limit)
 				}
 			})
 		})

@@ -114,4 +114,20 @@ var handoverMutants = []mutant{
 		pkg:   "../testkit/clustertest",
 		test:  "TestBackupsOfADeadGiverHideNoWriteOfItsTaker",
 	},
+	{
+		name:  "an agreement names the keys that a slow taker is about to store",
+		file:  "replica/insync.go",
+		right: "!arrived && s.o.Kept && !backlogged",
+		wrong: "false && backlogged",
+		pkg:   "replica",
+		test:  "TestAgreementWaitsForASlowTakerOfKeptCopies",
+	},
+	{
+		name:  "an agreement waits for a backlog of copies",
+		file:  "replica/insync.go",
+		right: "(acked > before) && (sent < goal)",
+		wrong: "false && (acked > before) && (sent < goal)",
+		pkg:   "replica",
+		test:  "TestAgreementWaitsForASlowTakerOfKeptCopies",
+	},
 }
