@@ -72,6 +72,7 @@ func runScript(t *testing.T, binary, name, script string) {
 }
 
 // logFirstHistories shows one key of each fault with findings, since CI keeps only the output of the tests.
+// A history ends with its finding, because the summary of a failure has only the last lines.
 func logFirstHistories(t *testing.T, dir string) {
 	reports, _ := filepath.Glob(filepath.Join(dir, "*", "fault-??.txt"))
 	for _, name := range reports {
@@ -80,7 +81,8 @@ func logFirstHistories(t *testing.T, dir string) {
 
 		sections := strings.Split(string(text), "\n== ")
 		if i := slices.IndexFunc(sections, func(s string) bool { return strings.Contains(s, "<====") }); i >= 0 {
-			t.Logf("%s: %s", name, sections[i])
+			history, _, _ := strings.Cut(sections[i], "<====")
+			t.Logf("%s: %s<====", name, history)
 		}
 	}
 }

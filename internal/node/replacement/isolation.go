@@ -96,6 +96,13 @@ func (g *Gate) checkAfterIsolation() {
 	g.beginCheck()
 }
 
+// checkAfterAcceptance is checkAfterIsolation for a member whose machine is reached again. It may be slow, so it gets
+// as much time as one that has probed this node.
+func (g *Gate) checkAfterAcceptance(by topology.NodeID) {
+	g.isolation.prober.CompareAndSwap(nil, &by)
+	g.checkAfterIsolation()
+}
+
 // isolatedFor returns the length of the present isolation; 0 if there is none.
 func (g *Gate) isolatedFor() time.Duration {
 	if g.isolation.stage.Load() == connected {
@@ -149,7 +156,7 @@ func (i *isolation) wasProbedBy(id topology.NodeID) bool {
 	return ((stage == cutOff) || (stage == probed)) && (prober != nil) && (*prober == id)
 }
 
-// forgetIdleProbe follows a second cut. A probe from the seclusion before it says nothing of the next check.
+// forgetIdleProbe follows a check that has not rejoined. A probe or an acceptance from before it says nothing of the next one.
 func (i *isolation) forgetIdleProbe() {
 	if i.stage.Load() == cutOff {
 		i.prober.Store(nil)

@@ -2,8 +2,10 @@ package replacement
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -28,13 +30,27 @@ type lookout struct {
 	witnesses func() []topology.Member
 	ask       func(gap time.Duration) question
 
-	turn int // the place of the next witness
+	turn     int                          // the place of the next witness
+	ignoring map[topology.NodeID]*ignored // in this isolation
 }
+
+// ignored is the time in which a witness's machine has neither accepted nor refused a dial. An acceptance after that shows
+// that the network is back, long before a starved witness answers. One at the first dial shows nothing: the machines
+// of frozen processes accept too, and so does a sidecar.
+type ignored struct {
+	since time.Time
+	over  atomic.Bool
+}
+
+// end reports whether the time has lasted until now, and for longer than a dial takes.
+func (i *ignored) end() bool { return !i.over.Swap(true) && (time.Since(i.since) >= timing.Slow) }
 
 // run looks out in each isolation, until ctx ends.
 func (l *lookout) run(ctx context.Context) {
 	g := l.gate
 	for await.Receive(ctx, g.isolation.begun) {
+		l.ignoring = map[topology.NodeID]*ignored{}
+
 		// No command reaches the entries of a secluded node, so that need not hurry.
 		serves := func() bool { return !g.secluded() }
 
@@ -66,7 +82,7 @@ func (l *lookout) round(ctx context.Context) (answered bool) {
 	}
 
 	since := g.clock.Now().Add(time.Duration(g.isolation.since.Load()) - g.clock.Elapsed())
-	p := beginPoll(ctx, lookoutRound, since, l.next(), l.ask(gap))
+	p := beginPoll(ctx, lookoutRound, since, l.next(), l.watchingMachines(l.ask(gap)))
 	defer p.end()
 
 	for range p.asked {
@@ -78,13 +94,37 @@ func (l *lookout) round(ctx context.Context) (answered bool) {
 	return false
 }
 
+// watchingMachines returns a question that also tells the Gate when a machine stops ignoring its dials.
+func (l *lookout) watchingMachines(ask question) question {
+	return func(ctx context.Context, m topology.Member, since time.Time) testimony {
+		dials := l.ignoring[m.ID]
+		accepted := func() {
+			if dials.end() {
+				l.gate.checkAfterAcceptance(m.ID)
+			}
+		}
+
+		says := ask(membership.OnAccepted(ctx, accepted), m, since)
+		if ctx.Err() == nil { // after a refusal, it will be a new process that accepts
+			dials.end()
+		}
+
+		return says
+	}
+}
+
 // next returns the witnesses whose turn it is.
 func (l *lookout) next() (chosen []topology.Member) {
 	all := l.witnesses()
 	for range min(len(all), lookoutWidth) {
 		l.turn %= len(all)
-		chosen = append(chosen, all[l.turn])
+		m := all[l.turn]
 		l.turn++
+
+		chosen = append(chosen, m)
+		if l.ignoring[m.ID] == nil {
+			l.ignoring[m.ID] = &ignored{since: time.Now()}
+		}
 	}
 
 	return chosen

@@ -2,6 +2,7 @@ package replacement
 
 import (
 	"context"
+	"net/http/httptrace"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 const (
 	silence = iota + int32(stoodIn) + 1
 	refusal
+	acceptance // by the machine, whose process does not answer
 )
 
 // lookingOut is a running gate with a health check, and its lookout.
@@ -57,6 +59,9 @@ func (o *lookingOut) ask(gap time.Duration) question {
 			switch reply := o.replies[m.ID[0]].Load(); reply {
 			case silence:
 				await.Within(ctx, gap, nil)
+			case acceptance:
+				httptrace.ContextClientTrace(ctx).ConnectDone("tcp", m.Addr(), nil)
+				<-ctx.Done()
 			case refusal:
 				return placeUnknown
 			default:
@@ -99,6 +104,55 @@ func TestIsolatedNodeHoldsCommandsWithinATickOfAnAnswer(t *testing.T) {
 
 			pass(2 * time.Second)
 			o.replyAll(silence)
+		}
+	})
+}
+
+func TestIsolatedNodeHoldsCommandsBeforeASlowWitnessAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var patient atomic.Bool
+		o := lookOut(t, func(g *Gate) outcome {
+			prober := g.isolation.prober.Load()
+			patient.Store((prober != nil) && g.isolation.wasProbedBy(*prober))
+
+			return rejoinSlowly(g)
+		})
+		pass(time.Minute + 350*time.Millisecond)
+
+		o.replyAll(acceptance)
+		pass(timing.Tick)
+		if o.UseKeys() || !patient.Load() {
+			t.Errorf("want commands to wait for a patient check a tick after the end of the cut; patient: %v", patient.Load())
+		}
+		pass(2 * time.Second)
+	})
+}
+
+func TestAcceptanceHoldsNoCommandUnlessDialsWereIgnored(t *testing.T) {
+	for name, before := range map[string]int32{"frozen members": acceptance, "new processes": refusal} {
+		synctest.Test(t, func(t *testing.T) {
+			o := lookOut(t, findNobody)
+			o.replyAll(before)
+			pass(time.Minute)
+
+			o.replyAll(acceptance)
+			pass(time.Minute)
+			if checks := o.checks.Load(); checks != 0 {
+				t.Errorf("%s: the last survivor's clients have waited for %d checks", name, checks)
+			}
+		})
+	}
+}
+
+func TestMachineThatOnlyAcceptsBeginsOneCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := lookOut(t, findNobody)
+		pass(time.Minute)
+
+		o.replies[3].Store(acceptance)
+		pass(time.Minute)
+		if (o.checks.Load() != 1) || !o.UseKeys() || o.isolation.wasProbedBy(member(3).ID) {
+			t.Errorf("want a node that serves after one check, and waits for nobody in the next; it has made %d", o.checks.Load())
 		}
 	})
 }

@@ -123,6 +123,14 @@ var handoverMutants = []mutant{
 		test:  "TestAgreementWaitsForASlowTakerOfKeptCopies",
 	},
 	{
+		name:  "an isolated node serves until a starved witness has answered",
+		file:  "../node/replacement/lookout.go",
+		right: "l.gate.checkAfterAcceptance(m.ID)",
+		wrong: "",
+		pkg:   "../node/replacement",
+		test:  "TestIsolatedNodeHoldsCommandsBeforeASlowWitnessAnswers",
+	},
+	{
 		name:  "an agreement waits for a backlog of copies",
 		file:  "replica/insync.go",
 		right: "(acked > before) && (sent < goal)",
