@@ -40,6 +40,9 @@ type isolation struct {
 	begun   await.Signal                    // wakes the lookout
 	changed await.Broadcast                 // the stage has moved on from probed
 
+	accepted atomic.Bool                     // see checkAfterAcceptance
+	acceptor atomic.Pointer[topology.NodeID] // whose machine has done so; nil after the check that follows
+
 	// A check holds the node's clients up, so one that has led nowhere is not repeated for the same reason.
 	heardInVain atomic.Bool // peers answer, but none is a witness of the cut: a new node has come, say
 	apart       atomic.Bool // witnesses answer, but the node cannot rejoin them
@@ -62,6 +65,8 @@ func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
 			i.heardInVain.Store(false)
 			i.apart.Store(false)
 			i.prober.Store(nil)
+			i.accepted.Store(false)
+			i.acceptor.Store(nil)
 			i.stage.Store(cutOff)
 			i.begun.Notify()
 		}
@@ -96,11 +101,13 @@ func (g *Gate) checkAfterIsolation() {
 	g.beginCheck()
 }
 
-// checkAfterAcceptance is checkAfterIsolation for a member whose machine is reached again. It may be slow, so it gets
-// as much time as one that has probed this node.
+// checkAfterAcceptance is checkAfterIsolation for a member whose machine is reached again. Its process may be frozen, and the
+// check would wait long for it, so that happens once in an isolation.
 func (g *Gate) checkAfterAcceptance(by topology.NodeID) {
-	g.isolation.prober.CompareAndSwap(nil, &by)
-	g.checkAfterIsolation()
+	if i := &g.isolation; !i.accepted.Swap(true) {
+		i.acceptor.Store(&by)
+		g.checkAfterIsolation()
+	}
 }
 
 // isolatedFor returns the length of the present isolation; 0 if there is none.
@@ -156,7 +163,14 @@ func (i *isolation) wasProbedBy(id topology.NodeID) bool {
 	return ((stage == cutOff) || (stage == probed)) && (prober != nil) && (*prober == id)
 }
 
-// forgetIdleProbe follows a check that has not rejoined. A probe or an acceptance from before it says nothing of the next one.
+// isThere tells whether a member that does not answer has shown that the cut has ended, and so may only be slow.
+func (i *isolation) isThere(id topology.NodeID) bool {
+	acceptor := i.acceptor.Load()
+
+	return i.wasProbedBy(id) || ((acceptor != nil) && (*acceptor == id))
+}
+
+// forgetIdleProbe follows a second cut. A probe from the seclusion before it says nothing of the next check.
 func (i *isolation) forgetIdleProbe() {
 	if i.stage.Load() == cutOff {
 		i.prober.Store(nil)

@@ -112,8 +112,8 @@ func TestIsolatedNodeHoldsCommandsBeforeASlowWitnessAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var patient atomic.Bool
 		o := lookOut(t, func(g *Gate) outcome {
-			prober := g.isolation.prober.Load()
-			patient.Store((prober != nil) && g.isolation.wasProbedBy(*prober))
+			acceptor := g.isolation.acceptor.Load()
+			patient.Store((acceptor != nil) && g.isolation.isThere(*acceptor))
 
 			return rejoinSlowly(g)
 		})
@@ -144,14 +144,14 @@ func TestAcceptanceHoldsNoCommandUnlessDialsWereIgnored(t *testing.T) {
 	}
 }
 
-func TestMachineThatOnlyAcceptsBeginsOneCheck(t *testing.T) {
+func TestMachinesThatOnlyAcceptBeginOneCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := lookOut(t, findNobody)
 		pass(time.Minute)
 
-		o.replies[3].Store(acceptance)
+		o.replyAll(acceptance)
 		pass(time.Minute)
-		if (o.checks.Load() != 1) || !o.UseKeys() || o.isolation.wasProbedBy(member(3).ID) {
+		if (o.checks.Load() != 1) || !o.UseKeys() || (o.isolation.acceptor.Load() != nil) {
 			t.Errorf("want a node that serves after one check, and waits for nobody in the next; it has made %d", o.checks.Load())
 		}
 	})

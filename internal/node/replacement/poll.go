@@ -159,7 +159,7 @@ func (w *Watch) askTenure(ctx context.Context, conn *respclient.Conn, since time
 
 // askUnlessSilent is the question after a cut, and gives a witness CheckWait to answer. One that answers the probes of
 // membership is only slow, or this node is, so it has until ctx ends: giving up on it would release commands to entries that may be old.
-// One that has only probed this node has until rejoinLimit, since the link may work just one way.
+// One that has only probed this node, or whose machine has accepted again, has until rejoinLimit, since the link may work just one way.
 func (w *Watch) askUnlessSilent(ctx context.Context, m topology.Member, since time.Time) testimony {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -172,14 +172,14 @@ func (w *Watch) askUnlessSilent(ctx context.Context, m topology.Member, since ti
 
 	// The probe may come while the question is under way.
 	soon := time.AfterFunc(CheckWait, func() {
-		if !w.gate.isolation.wasProbedBy(m.ID) {
+		if !w.gate.isolation.isThere(m.ID) {
 			giveUp()
 		}
 	})
 	defer soon.Stop()
 
 	late := time.AfterFunc(rejoinLimit, func() {
-		if w.gate.isolation.wasProbedBy(m.ID) {
+		if w.gate.isolation.isThere(m.ID) {
 			giveUp()
 		}
 	})

@@ -141,7 +141,6 @@ func (g *Gate) runChecks(ctx context.Context, check func(silent, isolated time.D
 		case alone:
 			s.excused.Store(heard)
 			g.isolation.heardInVain.Store(!g.Silent())
-			g.isolation.forgetIdleProbe()
 		case apart:
 			s.excused.Store(int64(g.clock.Elapsed() + timing.Answer)) // the last dials of the check are still under way
 			g.isolation.apart.Store(true)
@@ -152,6 +151,7 @@ func (g *Gate) runChecks(ctx context.Context, check func(silent, isolated time.D
 			next = due
 		}
 
+		g.isolation.acceptor.Store(nil)
 		s.phase.Store(next)
 		s.changed.Notify()
 		g.wake.Notify()
