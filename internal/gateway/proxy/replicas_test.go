@@ -172,6 +172,43 @@ func TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner(t *testing.T) {
 	})
 }
 
+// atEachMoment runs a test at several moments between two heartbeats.
+func atEachMoment(t *testing.T, test func(*freezer)) {
+	for moment := 10 * time.Millisecond; moment < time.Second; moment += 140 * time.Millisecond {
+		withReplicas(t, 1, Options{ReplicaReads: true, CurrentReplicas: true}, func(f *freezer) {
+			f.want("SET {$a}0 old", "OK")
+			<-time.After(untilCopied + moment)
+
+			test(f)
+		})
+	}
+}
+
+func TestCurrentReplicaHidesNoChangeFromASecondBeforeThePause(t *testing.T) {
+	const pause = 800 * time.Millisecond
+
+	atEachMoment(t, func(f *freezer) {
+		f.sim.Net.Block("a", "b", true)
+		f.sim.Net.Block("a", "c", true)
+		check(f.t, f.sim.Do("a", "DEL", f.keys.Replace("{$a}0")).Err())
+		<-time.After(time.Second + 10*time.Millisecond)
+		f.want("GET $a", "A")
+
+		f.sim.Net.Pause("a", true)
+		time.AfterFunc(pause, func() { f.sim.Net.Pause("a", false) })
+		f.wantAfter(pause, "GET {$a}0", "nil")
+	})
+}
+
+func TestCurrentReplicaAnswersWheneverItsOwnerStops(t *testing.T) {
+	atEachMoment(t, func(f *freezer) {
+		f.want("GET $a", "A")
+
+		f.sim.Net.Pause("a", true)
+		f.wantAfter(untilReplica, "GET $a", "A")
+	})
+}
+
 func TestReplicaThatIsBehindAnswersForASilentOwnerByDefault(t *testing.T) {
 	withLaggingReplica(t, false, func(f *freezer) {
 		f.sim.Net.Pause("a", true)

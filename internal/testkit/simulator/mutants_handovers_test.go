@@ -131,6 +131,14 @@ var handoverMutants = []mutant{
 		test:  "TestIsolatedNodeHoldsCommandsBeforeASlowWitnessAnswers",
 	},
 	{
+		name:  "a replica that has missed a heartbeat answers for a slow owner",
+		file:  "../transport/respclient/detour.go",
+		right: "now-heard+topology.BeatPause(len(table.nodes))",
+		wrong: "now-heard+topology.BeatPause(len(table.nodes))*3/2",
+		pkg:   "../gateway/proxy",
+		test:  "TestCurrentReplicaHidesNoChangeFromASecondBeforeThePause",
+	},
+	{
 		name:  "an agreement waits for a backlog of copies",
 		file:  "replica/insync.go",
 		right: "(acked > before) && (sent < goal)",

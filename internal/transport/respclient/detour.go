@@ -16,9 +16,6 @@ import (
 // MaxReplicaAge is how far a replica may be behind. It outlasts a takeover with the default settings.
 const MaxReplicaAge = 15 * time.Second
 
-// usualLag is how far a sound replica may be behind, beyond the time since its last heartbeat.
-const usualLag = 500 * time.Millisecond
-
 // Replicas is what all Pipelines of a Router share to read from replicas. Their Muxes must have one epoch.
 // Its methods are called under the lock of a Mux, so they must not block.
 type Replicas interface {
@@ -90,7 +87,8 @@ func (p *Pipeline) replicaFor(c *Call) (holder *wire, age time.Duration) {
 
 	age = p.o.Replicas.MaxAge(c, heard, now)
 	if p.o.Replicas.OnlyCurrent() && p.wireTo(owner.addr).mayBeSlow() {
-		age = min(age, now-heard+topology.BeatPause(len(table.nodes))+usualLag)
+		// If the owner has really stopped, its replica has got the last heartbeat that was due before.
+		age = min(age, now-heard+topology.BeatPause(len(table.nodes)))
 	}
 	if age < time.Millisecond {
 		c.MayLag = false // which spares it this look at every tick
