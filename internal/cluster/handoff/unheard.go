@@ -35,7 +35,7 @@ func acceptOffers(b *Barrier, slot uint16, lost []reconcile.Term) {
 func isLastServed(b *Barrier, slot uint16, offered int, lost []reconcile.Term) bool {
 	parts := b.unmerged[slot].parts
 	for i := range parts {
-		if (i != offered) && (parts[i].Live || parts[i].HasCopies()) {
+		if (i != offered) && (parts[i].Live || parts[i].HasCopies()) && !tookOverFrom(&parts[i].History, &parts[offered].History) {
 			return false
 		}
 	}
@@ -45,6 +45,15 @@ func isLastServed(b *Barrier, slot uint16, offered int, lost []reconcile.Term) b
 	}
 	of, copied := b.copies.Of(slot)
 	own := b.parked[slot]
+	ownIsLater := (own.live || own.copies) && !tookOverFrom(b.history[slot], &parts[offered].History)
 
-	return !own.live && !own.copies && (!copied || b.alive(of)) && !slices.ContainsFunc(lost, isNews)
+	return !ownIsLater && (!copied || b.alive(of)) && !slices.ContainsFunc(lost, isNews)
+}
+
+// tookOverFrom tells whether a branch began as copies of another, and of no further one. That is a stand-in and no later
+// holder. Its entries give way to their original in the merge, so both would be lost if the original's were not fetched.
+func tookOverFrom(standIn, original *reconcile.History) bool {
+	g, copied := standIn.CopiedFrom()
+
+	return copied && (g.Holder.Ask != 0) && original.Covers(g.Holder)
 }

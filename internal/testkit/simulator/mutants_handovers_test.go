@@ -139,6 +139,14 @@ var handoverMutants = []mutant{
 		test:  "TestCurrentReplicaHidesNoChangeFromASecondBeforeThePause",
 	},
 	{
+		name:  "a stand-in's copies give way to an original whose offer nobody accepts",
+		file:  "handoff/unheard.go",
+		right: "return copied && (g.Holder.Ask != 0)",
+		wrong: "return false && copied && (g.Holder.Ask != 0)",
+		pkg:   "handoff",
+		test:  "TestOfferIsAcceptedBesideItsOwnStandIn",
+	},
+	{
 		name:  "an agreement waits for a backlog of copies",
 		file:  "replica/insync.go",
 		right: "(acked > before) && (sent < goal)",
