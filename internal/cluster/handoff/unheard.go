@@ -18,12 +18,17 @@ func offersAgain(b *Barrier, c *exportedSlot, q *Request) bool {
 	return c.passed && !c.lostTrack && (c.Entries > 0) && recent && !c.legacy && b.slots.Offer(c.Slot, Export{Peer: q.From, Ask: q.Ask})
 }
 
-// acceptOffers precedes the merge of a slot to which all members have agreed. lost are its vanished holders.
-// gather still leaves a branch out if another continues it.
+// acceptOffers precedes the merge of a slot to which all members have agreed, or which this node serves as a stand-in.
+// lost are its vanished holders. gather still leaves a branch out if another continues it.
 func acceptOffers(b *Barrier, slot uint16, lost []reconcile.Term) {
 	parts := b.unmerged[slot].parts
 	for i := range parts {
-		if (parts[i].offer != 0) && b.gained.Has(slot) && isLastServed(b, slot, i, lost) {
+		if parts[i].offer == 0 {
+			continue
+		}
+
+		wanted := b.gained.Has(slot) || tookOverFrom(b.history[slot], &parts[i].History)
+		if wanted && isLastServed(b, slot, i, lost) {
 			parts[i].from.Ask = parts[i].offer
 			parts[i].Entries = 1 // the giver does not say how many
 		}
@@ -53,7 +58,13 @@ func isLastServed(b *Barrier, slot uint16, offered int, lost []reconcile.Term) b
 // tookOverFrom tells whether a branch began as copies of another, and of no further one. That is a stand-in and no later
 // holder. Its entries give way to their original in the merge, so both would be lost if the original's were not fetched.
 func tookOverFrom(standIn, original *reconcile.History) bool {
-	g, copied := standIn.CopiedFrom()
+	if standIn == nil {
+		return false
+	}
 
-	return copied && (g.Holder.Ask != 0) && original.Covers(g.Holder)
+	// Copies without a term may be of a later turn of an earlier holder. The giver itself has had none since its export.
+	g, copied := standIn.CopiedFrom()
+	dated := (g.Holder.Ask != 0) || (g.Holder.Process == original.Term().Process)
+
+	return copied && dated && original.Covers(g.Holder)
 }

@@ -2,45 +2,114 @@ package handoff
 
 import (
 	"testing"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
-// A node is back from a cut, and has exported its slot to a member that never heard of it. The copies that stood in
-// for it give way to its entries in the next owner's merge.
-func TestOfferIsAcceptedBesideItsOwnStandIn(t *testing.T) {
-	const offeredTo = 9
-	giver := reconcile.Term{Process: 3, Ask: 40}
+// agreeInVain lets all nodes adopt targets and answer each other's Asks. No answer that exports entries arrives.
+func (w *world) agreeInVain(t *Targets) {
+	for node := range w.barriers {
+		w.adopt(node, t)
+	}
 
-	for name, c := range map[string]struct {
-		copiedFrom reconcile.Term
-		accepted   bool
+	for range 5 {
+		batch := w.net
+		w.net = nil
+		for _, m := range batch {
+			if len(m.said.Exports) == 0 {
+				w.deliver(m)
+			}
+		}
+	}
+	w.net = nil
+}
+
+func (w *world) wantLatest(t *testing.T, owner int) {
+	t.Helper()
+	w.fetchAll()
+
+	if got := w.slots[owner].cells[0].value; got != w.latest[0] || !w.slots[owner].on[0] {
+		t.Errorf("node %d has version %d, want %d; it serves: %v", owner, got, w.latest[0], w.slots[owner].on[0])
+	}
+}
+
+func TestSlotThatReturnedFromATakerWithoutEntriesWasEmptied(t *testing.T) {
+	both := []int{0, 1}
+	w := newWorld(2, 1)
+	settle(w, targets(both, []int{0}))
+	w.write(0, 0, false)
+	*w.clock++
+
+	w.agreeInVain(targets(both, []int{1}))
+	settle(w, targets(both, []int{0}))
+	w.wantLatest(t, 0)
+}
+
+// A node returns from a cut, gives up its weight, and takes it back, while the agreements of both sides are overdue.
+func TestExportsThatCrossedLostTheWritesOfTheStandIn(t *testing.T) {
+	both := []int{0, 1}
+	w := newWorld(2, 1)
+	settle(w, targets(both, []int{0}))
+	w.write(0, 0, false)
+
+	*w.clock += 10_000
+	w.adopt(0, targets([]int{0}, []int{0}))
+	w.adopt(1, targets([]int{1}, []int{1}))
+	*w.clock += 10_000
+	w.write(1, 0, false)
+	*w.clock++
+
+	w.agreeInVain(targets(both, []int{0}))
+	w.agreeInVain(targets(both, []int{1}))
+	settle(w, targets(both, []int{0}))
+	w.wantLatest(t, 0)
+}
+
+// The owner gives up its weight as it returns, so its stand-in never stops serving. Its own entries were copies once.
+func TestCopiesGaveWayToAnOwnerWhoseEntriesWereIgnored(t *testing.T) {
+	b, _, _ := copied(t)
+	b.o.KeepCopies = true
+	b.Adopt(targets([]int{0}, []int{0}))
+	gap, _ := b.history[0].CopiedFrom()
+
+	b.Adopt(targets([]int{0, 1}, []int{0}))
+	earlier := reconcile.Gap{Holder: reconcile.Term{Process: 99}, Copied: true}
+	history := reconcile.History{Terms: []reconcile.Term{gap.Holder}, Gaps: []reconcile.Gap{earlier}}
+	b.noteInventory(Peer{nodeID(1), 1}, &Answer{
+		Exports:   []ExportedSlots{{b.lastAsk, []Range{{First: 0, Last: 0}}}},
+		Inventory: &reconcile.Inventory{Parts: []reconcile.Part{{Branch: reconcile.Branch{History: history, Entries: 7}}}},
+	})
+
+	if parts := b.unmerged[0].parts; len(parts) != 1 || parts[0].Entries != 7 || parts[0].from.Ask == 0 {
+		t.Errorf("the owner's entries will not be fetched: %+v", parts)
+	}
+}
+
+// A node has served a slot alone and empty. Its holder had taken over with copies, and has parked them when the cut ended.
+func TestUnchangedCopiesAreFetchedByANodeThatHasOpenedTheirSlotEmpty(t *testing.T) {
+	holder := reconcile.Term{Process: Peer{nodeID(1), 1}.Process(), Ask: 5}
+	crashed := reconcile.Gap{Holder: reconcile.Term{Process: 99}, Copied: true}
+	copies := reconcile.Branch{History: reconcile.History{Terms: []reconcile.Term{holder}, Gaps: []reconcile.Gap{crashed}}, Entries: 7}
+
+	for _, tc := range []struct {
+		gaps []reconcile.Gap
+		want int64
 	}{
-		"copies of the giver":       {reconcile.Term{Process: giver.Process, Ask: 30}, true},
-		"copies of its first taker": {reconcile.Term{Process: 4, Ask: 30}, false},
-		"copies of a later term":    {reconcile.Term{Process: giver.Process, Ask: 50}, false},
-		"copies without a term":     {reconcile.Term{Process: giver.Process}, false},
+		{[]reconcile.Gap{{Holder: holder}}, 7},
+		{nil, 0},
 	} {
-		for _, place := range []string{"at a member", "here"} {
-			b := newHeir(new(time.Now()))
-			standIn := reconcile.Copies(c.copiedFrom, 1).HeldBy(reconcile.Term{Process: 5, Ask: 1})
+		b, _, _ := copied(t)
+		b.Adopt(targets([]int{0}, []int{0}))
+		b.history[0] = &reconcile.History{Gaps: tc.gaps}
 
-			parts := []reported{{offer: offeredTo}}
-			parts[0].History = reconcile.History{}.HeldBy(giver)
-			if place == "here" {
-				b.history[0] = &standIn
-				b.parked[0] = parkedSlot{live: true}
-			} else {
-				parts = append(parts, reported{})
-				parts[1].History = standIn
-			}
+		b.Adopt(targets([]int{0, 1}, []int{0}))
+		b.noteInventory(Peer{nodeID(1), 1}, &Answer{
+			Exports:   []ExportedSlots{{b.lastAsk, []Range{{First: 0, Last: 0}}}},
+			Inventory: &reconcile.Inventory{Parts: []reconcile.Part{{Branch: copies}}},
+		})
 
-			b.unmerged[0] = unmergedSlot{parts: parts}
-			acceptOffers(b, 0, nil)
-			if accepted := parts[0].from.Ask == offeredTo; accepted != c.accepted {
-				t.Errorf("%s, %s: accepted is %v", name, place, accepted)
-			}
+		if got := b.unmerged[0].parts[0].Entries; got != tc.want {
+			t.Errorf("with the gaps %v, %d entries will be fetched, want %d", tc.gaps, got, tc.want)
 		}
 	}
 }

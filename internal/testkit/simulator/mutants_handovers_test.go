@@ -141,10 +141,18 @@ var handoverMutants = []mutant{
 	{
 		name:  "a stand-in's copies give way to an original whose offer nobody accepts",
 		file:  "handoff/unheard.go",
-		right: "return copied && (g.Holder.Ask != 0)",
-		wrong: "return false && copied && (g.Holder.Ask != 0)",
+		right: "return copied && dated",
+		wrong: "return false && copied && dated",
 		pkg:   "handoff",
 		test:  "TestOfferIsAcceptedBesideItsOwnStandIn",
+	},
+	{
+		name:  "a stand-in that serves on accepts no offer of its original",
+		file:  "handoff/unheard.go",
+		right: "b.gained.Has(slot) || tookOverFrom(b.history[slot], &parts[i].History)",
+		wrong: "b.gained.Has(slot)",
+		pkg:   "handoff",
+		test:  "TestStandInThatServesOnFetchesWhatWasExportedElsewhere",
 	},
 	{
 		name:  "an agreement waits for a backlog of copies",
