@@ -172,6 +172,14 @@ func TestReplicaThatWasBehindBeforeAPauseLeavesTheReadToItsOwner(t *testing.T) {
 	})
 }
 
+func TestReplicaThatWasBehindDoesNotAnswerAfterATimeout(t *testing.T) {
+	withLaggingReplica(t, true, func(f *freezer) {
+		f.sim.Net.Pause("a", true)
+		f.wantAfter(time.Second, "GET {$a}0", failedReply)
+		f.wantAfter(0, "GET {$a}0", hungReply)
+	})
+}
+
 // atEachMoment runs a test at several moments between two heartbeats.
 func atEachMoment(t *testing.T, test func(*freezer)) {
 	for moment := 10 * time.Millisecond; moment < time.Second; moment += 140 * time.Millisecond {

@@ -155,6 +155,14 @@ var handoverMutants = []mutant{
 		test:  "TestStandInThatServesOnFetchesWhatWasExportedElsewhere",
 	},
 	{
+		name:  "a replica that is behind answers once a call has timed out",
+		file:  "../transport/respclient/detour.go",
+		right: "{ return w.conn != nil }",
+		wrong: "{ return (w.conn != nil) && (w.p.o.Breaker.CheckOverdue(w.addr) == nil) }",
+		pkg:   "../gateway/proxy",
+		test:  "TestReplicaThatWasBehindDoesNotAnswerAfterATimeout",
+	},
+	{
 		name:  "an agreement waits for a backlog of copies",
 		file:  "replica/insync.go",
 		right: "(acked > before) && (sent < goal)",

@@ -55,10 +55,8 @@ func (w *wire) isSilent(now time.Duration) bool {
 	return now < w.downUntil || (w.dialing && now-w.dialedAt >= silentAfter)
 }
 
-// mayBeSlow tells whether a silent node is still connected, and no call has waited for it in vain.
-func (w *wire) mayBeSlow() bool {
-	return (w.conn != nil) && (w.p.o.Breaker.Check(w.addr) == nil) && (w.p.o.Breaker.CheckOverdue(w.addr) == nil)
-}
+// mayBeSlow tells whether a silent node is still connected. Calls that have timed out do not show that it is gone.
+func (w *wire) mayBeSlow() bool { return w.conn != nil }
 
 // replicaFor returns where a call should go instead of its owner, or nil, and how far that replica may be behind.
 func (p *Pipeline) replicaFor(c *Call) (holder *wire, age time.Duration) {
