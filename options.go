@@ -46,7 +46,6 @@ const (
 	DefaultWarmRate     = 5000      // keys per second; the floor of the pace while WarmRate is 0
 	DefaultWarmBytes    = 64 << 20  // bytes per second; likewise
 	DefaultJoinSteps    = 8
-	DefaultMissBudget   = 0.05
 	DefaultJoinTime     = 10 * time.Minute
 	DefaultDrainTimeout = setting.DefaultDrainStall // 1 min, for a drain that makes no progress
 	DefaultDrainLimit   = setting.DefaultDrainLimit // 1 h, for one that does
@@ -159,9 +158,6 @@ type Options struct {
 	// leaves a cluster that holds data; at most 64, 1 for all at once. By default it takes
 	// as few as the entries need, up to 8. Nodes that need more than one take turns.
 	JoinSteps int
-	// MissBudget slows a join: the node takes more slots only while at most this
-	// fraction of its requests fetch their key from the previous owner; default 0.05.
-	MissBudget float64
 	// JoinTime limits a join from its first step; default 10 min. After that the node
 	// takes all its slots. It also limits the wait for another node's stalled join.
 	JoinTime time.Duration
@@ -190,8 +186,8 @@ type Options struct {
 	// crashed. With "gentle" it waits two minutes for that member. "lazy" is gentle, and a node
 	// with room also waits up to 30 seconds for a member that has saved.
 	ReplicaRebuild string
-	// RefreshHints says which clients get one MOVED to the same node after a crash, so that they
-	// reload their slot table: "auto" (default) leaves out those that may be redis-py before 7.2; "all"; "off".
+	// RefreshHints is "auto" (default) or "off". With "auto", clients that reload their slot table only
+	// when redirected get one MOVED to the same node after a crash, for a read that arrives alone.
 	RefreshHints string
 
 	// Placement is "ring" (default), "ring-unbounded", "modulo" or "contiguous". Tokens

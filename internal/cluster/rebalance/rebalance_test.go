@@ -22,11 +22,11 @@ type fakeNode struct {
 func newFake(t *testing.T) (*Stepper, *fakeNode) {
 	f := &fakeNode{members: []topology.Member{member(1, "a", topology.Active)}}
 	var view *topology.View
-	return New(Options{MissBudget: 0.05,
+	return New(Options{
 		Self:    func() topology.Member { return f.members[0] },
 		Changed: new(await.Broadcast).Changed,
 		Moves: func() Moves {
-			return Moves{Importing: int(f.windows.Load()), Exporting: int(f.exported.Load()), MissShare: float64(f.pressure.Load()) / 100}
+			return Moves{Importing: int(f.windows.Load()), Exporting: int(f.exported.Load()), PullShare: float64(f.pressure.Load()) / 100}
 		},
 		View: func() *topology.View {
 			if view == nil || view.Len() != len(f.members) {

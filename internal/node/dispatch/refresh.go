@@ -93,7 +93,7 @@ func (d *Dispatcher) withholdsHint(r *request) bool {
 	switch {
 	case d.settings.RefreshHints == setting.HintsOff:
 		return true
-	case d.settings.RefreshHints == setting.HintsAll, r.session.TriesAgain(): // the SDK or the proxy
+	case r.session.TriesAgain(): // the SDK or the proxy
 		return false
 	case library == "":
 		return unicode.IsUpper(rune(r.args[0][0]))

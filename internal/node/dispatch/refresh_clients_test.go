@@ -19,7 +19,7 @@ func (s *ofLibrary) Library() string        { return s.library }
 func (s *ofLibrary) LibraryVersion() string { return s.version }
 
 func TestHintMadeRedisPyTakeOwnersForReplicas(t *testing.T) {
-	for _, mode := range []string{"", setting.HintsAll, setting.HintsOff} {
+	for _, mode := range []string{"", setting.HintsOff} {
 		n := alone(t, func(p *Parts) { p.Settings.RefreshHints = mode })
 
 		for _, c := range []struct {
@@ -46,7 +46,7 @@ func TestHintMadeRedisPyTakeOwnersForReplicas(t *testing.T) {
 			n.refreshHints.begin(1)
 			library, version, _ := strings.Cut(c.library, " ")
 			s := &ofLibrary{numbered{id: 1}, library, version}
-			want := mode == setting.HintsAll || (mode == "" && c.unharmed)
+			want := (mode == "") && c.unharmed
 			if v := runAs(t, n, s, 2, c.get, "k"); (v.Kind == resp.Error) != want {
 				t.Errorf("refresh-hints %q, %s of %q: %q", mode, c.get, c.library, v.Text())
 			}

@@ -244,9 +244,7 @@ func converted[T any](p *T, lo, hi int64, convert func(int) T) Kind {
 	}}
 }
 
-// percent is a share that the field holds as a fraction.
-func percent(p *float64) Kind { return percentUpTo(p, 100) }
-
+// percentUpTo is a share that the field holds as a fraction.
 func percentUpTo(p *float64, most int64) Kind {
 	limit := float64(most) / 100
 	k := converted(p, 1, most, func(n int) float64 { return float64(n) / 100 })

@@ -62,7 +62,7 @@ func TestDefaultsOfPrograms(t *testing.T) {
 
 func TestProgramsMayExceedTheRangesOfText(t *testing.T) {
 	v := Values{MaxMemory: 2048, MaxValue: 1000, JoinTimeout: time.Hour, JoinTime: 1, WarmBytes: 1, OutputLimit: 1, BufferLimit: 1,
-		MissBudget: 0.001, MaxClients: 1 << 30, Password: strings.Repeat("p\n", 2000), ClusterSecret: strings.Repeat("\x00", 2000)}
+		SparedCollections: 0.001, MaxClients: 1 << 30, Password: strings.Repeat("p\n", 2000), ClusterSecret: strings.Repeat("\x00", 2000)}
 	if err := v.WithDefaults().Validate(); err != nil {
 		t.Error(err)
 	}
@@ -71,7 +71,7 @@ func TestProgramsMayExceedTheRangesOfText(t *testing.T) {
 func TestFaultsNameTheField(t *testing.T) {
 	for field, values := range map[string][]Values{
 		"JoinSteps":            {{JoinSteps: -1}, {JoinSteps: 65}},
-		"MissBudget":           {{MissBudget: -0.1}, {MissBudget: 1.1}, {MissBudget: math.NaN()}},
+		"ReplicaMemory":        {{ReplicaMemory: -0.1}, {ReplicaMemory: 1.1}, {ReplicaMemory: math.NaN()}},
 		"JoinTime":             {{JoinTime: -1}},
 		"DrainTimeout":         {{DrainTimeout: -1}},
 		"Weight":               {{Weight: 101}, {Weight: math.NaN()}},

@@ -50,7 +50,6 @@ type Values struct {
 	ReturnWithin               time.Duration
 	Weight                     float64
 	JoinSteps                  int
-	MissBudget                 float64
 	JoinTime, DrainTimeout     time.Duration
 	Zone                       string
 	Replicas                   int
@@ -234,8 +233,6 @@ func joinKeys(v *Values) []Key {
 			Usage: "how long to look for a seed at startup; then a node that is one of its own seeds starts alone, and any other exits; auto means 10s, but keeps trying instead of exiting"},
 		{Name: "join-steps", Default: "8", Example: "16", Kind: count(&v.JoinSteps, 1, MaxJoinSteps), strict: true,
 			Usage: "number of steps in which slots move when a node joins or leaves a cluster that holds data; 1 moves them all at once"},
-		{Name: "miss-budget", Default: "5", Example: "2", Kind: percent(&v.MissBudget),
-			Usage: "a joining node takes more slots only while at most this percentage of its requests fetch their key from the previous owner"},
 		{Name: "join-time", Default: "10m", Example: "2m", Kind: duration(&v.JoinTime, time.Second, 24*time.Hour),
 			Usage: "time limit for all steps of a join, and for waiting on another node whose join has stalled"},
 		{Name: "drain-timeout", Default: auto, Example: "5m", Kind: duration(&v.DrainTimeout, 100*time.Millisecond, 24*time.Hour).orAuto(nil),
@@ -297,8 +294,8 @@ func placementKeys(v *Values) []Key {
 			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys, if after-crash is keep; 50 holds one replica of nearly every key, except just after a change of members"},
 		{Name: "replica-rebuild", Default: RebuildEager, Example: RebuildLazy, Kind: oneOfOrEmpty(&v.ReplicaRebuild, RebuildEager, RebuildGentle, RebuildLazy), serverDefault: true,
 			Usage: "how replicas are rebuilt while a member is away, if after-crash is keep: with eager, a full node evicts its own keys for them as soon as a member has crashed; with gentle it waits two minutes for that member, as for a silent or restarting one; lazy is gentle, and a node with free memory also waits up to 30 seconds for a member that has saved"},
-		{Name: "refresh-hints", Default: HintsAuto, Example: HintsAll, Kind: oneOf(&v.RefreshHints, HintsAuto, HintsAll, HintsOff), strict: true,
-			Usage: "which clients get one MOVED to the same node after a crash, so that they reload their slot table; auto leaves out those that may be redis-py before 7.2, which would then skip nodes in SCAN and FLUSHALL"},
+		{Name: "refresh-hints", Default: HintsAuto, Example: HintsOff, Kind: oneOf(&v.RefreshHints, HintsAuto, HintsOff), strict: true,
+			Usage: "with auto, clients that reload their slot table only when redirected get one MOVED to the same node after a crash, for a read that arrives alone"},
 	}
 }
 

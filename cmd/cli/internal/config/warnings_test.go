@@ -10,7 +10,7 @@ import (
 func TestFilesAsPeopleWriteThem(t *testing.T) {
 	const open = "addr: :7001\ncluster-secret: sixteen bytes or more\n"
 	for text, says := range map[string]string{
-		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\nmiss-budget: 2%\r\npolicy: LRU\r\nreplicas: 1\r\nafter-crash: fade\r\n": "",
+		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\nspared-collections: 2%\r\npolicy: LRU\r\nreplicas: 1\r\nafter-crash: fade\r\n": "",
 		"max-memory: 60":      "did you mean 60%",
 		"replicas: 1":         "set after-crash to keep",
 		"replica-memory: 50%": "unless after-crash is keep",
@@ -49,7 +49,7 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 			t.Fatalf("%q: %q, want %q", text, got, says)
 		}
 		if says == "" {
-			if o := c.Options; o.MaxMemory != 512<<20 || o.Weight != 0.5 || !o.GossipTCP || o.MissBudget != 0.02 || o.Policy != "lru" {
+			if o := c.Options; o.MaxMemory != 512<<20 || o.Weight != 0.5 || !o.GossipTCP || o.SparedCollections != 0.02 || o.Policy != "lru" {
 				t.Errorf("%+v", o)
 			}
 			if err := c.Rewrite(map[string]string{"max-memory": "1gb"}); err != nil {
