@@ -252,9 +252,9 @@ type Options struct {
 	// ACLFile, instead of Users, is an existing file of such lines, each preceded by
 	// "user". ACL LOAD and ACL SAVE use it. A user "default" in it overrides Password.
 	ACLFile string
-	// ProtectedMode "yes" refuses connections from other machines while the user "default"
-	// has no password, and "no" accepts them. The default, "auto", is "yes" without a
-	// ClusterSecret.
+	// ProtectedMode "yes", the default, refuses clients of other machines while the user
+	// "default" has no password; members and proxies that prove the ClusterSecret are
+	// admitted. With "no", anybody who reaches Addr is.
 	ProtectedMode string
 	// IdleTimeout closes the connection of a client that has sent nothing for so long,
 	// unless it is subscribed. By default there is no limit.

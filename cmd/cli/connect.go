@@ -31,6 +31,7 @@ type accessFlags struct {
 	tls, insecure                   bool
 	tlsCA, tlsCert, tlsKey, tlsName string
 	socket                          string // the path behind socketAddr
+	clusterSecret                   string // never a flag
 }
 
 func (f *accessFlags) add(flags *pflag.FlagSet) {
@@ -82,6 +83,7 @@ func (f *accessFlags) addInherited(cmd *cobra.Command, addrs *[]string) {
 
 // inherit takes from a what no flag has given.
 func (f *accessFlags) inherit(a config.Access, given func(flag string) bool) {
+	f.clusterSecret = a.ClusterSecret
 	if !given("user") {
 		f.user = a.User
 	}
@@ -118,6 +120,16 @@ func (p *passwordFlag) Set(text string) error {
 
 // dialer opens connections; nil is plain TCP.
 func (f *accessFlags) dialer() (func(ctx context.Context, addr string) (net.Conn, error), error) {
+	dial, err := f.transport()
+	if err != nil {
+		return nil, err
+	}
+
+	return respclient.ProveSecret(dial, f.clusterSecret, f.user, f.password), nil
+}
+
+// transport is dialer without the proof of the cluster secret.
+func (f *accessFlags) transport() (func(ctx context.Context, addr string) (net.Conn, error), error) {
 	if f.socket != "" {
 		return f.dialSocket, nil
 	}
@@ -214,6 +226,10 @@ func plain(err error) error {
 	}
 	if strings.Contains(err.Error(), "NOAUTH") {
 		return errors.New("the node needs a password (NOAUTH): set RINGCLI_PASSWORD, or give --password")
+	}
+	if strings.Contains(err.Error(), "DENIED ring-cache") {
+		return errors.New("the node has no password, and refuses other machines (DENIED, protected mode): " +
+			"run this on its machine, or set RINGCACHE_CLUSTER_SECRET to the cluster's secret")
 	}
 	if strings.Contains(err.Error(), "certificate signed by unknown authority") && !strings.Contains(err.Error(), "--from") {
 		return fmt.Errorf("%w; name a private authority's certificate with --tls-ca or RINGCLI_TLS_CA", err)

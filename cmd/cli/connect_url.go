@@ -77,7 +77,7 @@ func (f *accessFlags) dialSocket(ctx context.Context, addr string) (net.Conn, er
 
 	overTCP := *f
 	overTCP.socket = ""
-	dial, err := overTCP.dialer()
+	dial, err := overTCP.transport()
 	switch {
 	case err != nil:
 		return nil, err

@@ -17,6 +17,7 @@ type peerSession struct {
 	handshake *respclient.Handshake // nil once it was verified
 	id        topology.NodeID
 	proven    bool
+	client    bool // it is no member, and only wants to pass protected mode
 }
 
 // admission stands before all internal commands. It lets members and twins prove who they are, and
@@ -65,22 +66,26 @@ func (a *admission) execute(s Session, cmd *command.Command, args [][]byte, w *r
 	return true
 }
 
-// hello opens the handshake of a member.
+// hello opens the handshake of a member, or of a client that knows the cluster secret.
 func (a *admission) hello(s Session, args [][]byte, w *resp.Writer) {
-	if a.n.o.Single {
+	auth := *a.n.auth
+	client := string(args[2]) == command.ClientRealm
+	if client {
+		auth.Cluster = command.ClientRealm
+	} else if a.n.o.Single {
 		w.Error(replycode.Mismatch + " " + errNoPeers.Error())
 		a.refusedPeer(s, errNoPeers)
 		return
 	}
 
-	h, err := a.n.auth.ServerHello(args, w)
+	h, err := auth.ServerHello(args, w)
 	if err != nil {
 		a.refusedPeer(s, err)
 		return
 	}
 
 	a.n.Forget(s)
-	s.SetAttachment(&peerSession{handshake: h})
+	s.SetAttachment(&peerSession{handshake: h, client: client})
 }
 
 // peerAuth closes the handshake and tells the peer about this node.
@@ -91,6 +96,12 @@ func (a *admission) peerAuth(s Session, st *peerSession, args [][]byte, w *resp.
 	}
 	if err := a.n.auth.ServerVerify(h, args, w); err != nil {
 		a.refusedPeer(s, err)
+		return
+	}
+	if st.client {
+		s.SetAttachment(nil)
+		s.Welcome()
+		w.Simple("OK")
 		return
 	}
 	st.id, st.proven = h.Peer, true

@@ -54,6 +54,7 @@ func (s *fakeSession) TriesAgain() bool                               { return f
 func (*fakeSession) InvalidateKeys([]string, bool)                    {}
 func (s *fakeSession) IsPeer() bool                                   { return s.peer }
 func (*fakeSession) SetTwin()                                         {}
+func (*fakeSession) Welcome()                                         {}
 func (*fakeSession) Rules() *acl.Rules                                { return &acl.Rules{Unrestricted: true} }
 func (*fakeSession) Proto() int                                       { return 2 }
 func (*fakeSession) UserName() string                                 { return "" }

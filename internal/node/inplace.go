@@ -52,6 +52,8 @@ type Running struct {
 	Changed map[string]string // the settings that would be forgotten, by configuration key
 	Users   []string          // as lines of an ACL file
 	Secrets []string          // see peer.Secrets.Ring
+
+	NeedsLogin bool // clients must log in
 }
 
 // inPlace is the state of RING RESTART.
@@ -169,7 +171,8 @@ func (p *inPlace) runningState() Running {
 		}
 	}
 
-	return Running{Alone: p.n.View().Len() == 1, Changed: changed, Users: p.n.front.Users().Lines(), Secrets: p.n.secrets.Ring()}
+	return Running{Alone: p.n.View().Len() == 1, Changed: changed, Users: p.n.front.Users().Lines(), Secrets: p.n.secrets.Ring(),
+		NeedsLogin: !p.n.admitsAnybody()}
 }
 
 func (p *inPlace) beginRestart(user string, check *controlapi.RestartCheck, force bool) error {

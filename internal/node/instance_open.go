@@ -207,7 +207,7 @@ func (r *Instance) start(ctx context.Context, o *Options, discovery Discovery) e
 // serverOptions returns those that need no open node.
 func (r *Instance) serverOptions(o *Options, ln net.Listener) server.Options {
 	return server.Options{Listener: ln, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile,
-		Unprotected: !o.Protected(), Disabled: o.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
+		Unprotected: !o.Protected(), HasSecret: o.ClusterSecret != "", Disabled: o.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
 		MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()),
 		MaxValue: o.MaxValue, OutputLimit: o.OutputLimit, BufferLimit: o.BufferLimit, Zone: o.Zone, Single: o.Single, Version: o.Version, Logger: o.Logger,
 		IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BatchDelay: o.BatchDelay, TLS: r.tls}

@@ -74,12 +74,12 @@ func openTrialConns(ctx context.Context, o *Options, self topology.Member) (*pee
 		return nil, err
 	}
 
-	credentials, err := server.Credentials(&server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile})
+	users, err := server.Rehearse(server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile})
 	if err != nil {
 		return nil, err
 	}
 	secrets := o.newSecrets()
-	secrets.Begin(credentials)
+	secrets.Begin(users.Credentials())
 
 	auth := &respclient.PeerAuth{Cluster: o.ClusterName, Ring: secrets.Ring, Self: self.ID}
 
@@ -90,6 +90,7 @@ func openTrialConns(ctx context.Context, o *Options, self topology.Member) (*pee
 		View:    func() *topology.View { return alone },
 		Speeds:  timing.NewPeers(),
 		Secrets: secrets,
+		Open:    users.Open,
 		Logger:  o.Logger,
 	})
 }

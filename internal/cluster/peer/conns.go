@@ -65,6 +65,9 @@ type Options struct {
 
 	PlainDialer respclient.Dialer // Conn.Dialer without TLS; nil: that has none
 
+	Open    func() bool // this node's clients need no login; nil: seeds are not asked about theirs
+	Resumes bool        // it is a member that has restarted in place
+
 	Secrets  *Secrets                 // those of Link.Peer
 	Members  func() []membership.Peer // all that membership lists
 	Exchange func(gossip string)      // swaps the state of gossip with a member

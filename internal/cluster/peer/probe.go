@@ -141,6 +141,9 @@ func (l *Conns) Contact(ctx context.Context, seed string) (gossip string, id top
 	if err := l.checkParams(c.PeerInfo(), seed); err != nil {
 		return "", id, err
 	}
+	if err := l.checkPassword(ctx, c); err != nil {
+		return "", id, err
+	}
 	v, _ := c.PeerInfo().Find("gossip")
 	switch twin := c.PeerID() == l.o.Self().ID && !l.isSelf(c); {
 	case v.Text() == "" && !l.isSelf(c):

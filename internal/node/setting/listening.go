@@ -1,7 +1,6 @@
 package setting
 
 import (
-	"errors"
 	"io/fs"
 	"strconv"
 	"time"
@@ -13,13 +12,11 @@ const (
 )
 
 // Protected reports whether other machines are refused while the default user has no password.
-func (v *Values) Protected() bool {
-	return v.ProtectedMode == "yes" || (v.ProtectedMode != "no" && v.ClusterSecret == "")
-}
+func (v *Values) Protected() bool { return v.ProtectedMode != "no" }
 
-// protectedMode is auto, or a switch in any of its spellings.
+// protectedMode is a switch in any of its spellings.
 func protectedMode(p *string) Kind {
-	k := oneOf(p, auto, "yes", "no")
+	k := oneOf(p, "yes", "no")
 	set := k.set
 	k.set = func(s string) (string, error) {
 		if word, err := parseSwitch(s, "yes", "no"); err == nil {
@@ -28,16 +25,6 @@ func protectedMode(p *string) Kind {
 		return set(s)
 	}
 	return k
-}
-
-func protectionConflicts(v *Values) []Conflict {
-	hasPeers := Exposed(v.Addr) && !v.Standalone && !v.Single
-	if v.ProtectedMode != "yes" || !hasPeers || v.Password+v.ACLFile != "" || len(v.Users) > 0 {
-		return nil
-	}
-
-	err := errors.New("would refuse the other nodes too, since there is no password; set password, or protected-mode no")
-	return []Conflict{{[]string{"protected-mode", "password"}, err}}
 }
 
 // permissions are those of a file, written as for chmod.

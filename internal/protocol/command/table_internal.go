@@ -1,5 +1,9 @@
 package command
 
+// ClientRealm takes the place of the cluster's name in the RC.HELLO of a proxy or an operator's command. Such a session
+// proves the cluster secret only to pass protected mode, and stays a client. No cluster can have this name.
+const ClientRealm = "\x00client"
+
 // internalCommands are accepted from authenticated peers only. RC.HELLO and RC.AUTH are how a
 // peer authenticates.
 var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags: Internal | NoScript | NoMulti}, []*Command{

@@ -45,6 +45,13 @@ func (u *Users) Credentials() []string {
 	return others
 }
 
+// Open reports whether a client gets in without a login.
+func (u *Users) Open() bool {
+	r := u.Default().Rules()
+
+	return r.on && r.noPass
+}
+
 // Watch has changed notified after each change of a user.
 func (u *Users) Watch(changed await.Signal) {
 	u.mu.Lock()

@@ -24,15 +24,7 @@ const (
 	lingerBytes = 1 << 20
 )
 
-const (
-	errMaxClients = "ERR max number of clients reached"
-	errProtected  = "DENIED ring-cache is running in protected mode because no password is set. " +
-		"In this mode connections are only accepted from the loopback interface. " +
-		"If you want to connect from external computers you may adopt one of the following solutions: " +
-		"1) Set a password with the option 'password', or with the command 'CONFIG SET requirepass' from the loopback interface. " +
-		"2) If only trusted clients can reach it, restart it with '--protected-mode no'. " +
-		"NOTE: You only need to do one of the above things in order for the node to start accepting connections from the outside."
-)
+const errMaxClients = "ERR max number of clients reached"
 
 // accept runs until the listener is closed.
 func (s *Server) accept(ln net.Listener, admit func(arrival)) {
@@ -72,28 +64,16 @@ func (s *Server) acceptFailed(err error, before time.Duration) time.Duration {
 	return delay
 }
 
-// reportDenial tells the operator about protected mode, since many clients hide the reply.
-func (s *Server) reportDenial(remote net.Addr) {
-	now := s.elapsed()
-	due := s.nextDenial.Load()
-	if int64(now) < due || !s.nextDenial.CompareAndSwap(due, int64(now+time.Minute)) {
-		return
-	}
-
-	s.log.Warn("protected mode has refused a client of another machine: set password, or protected-mode no", "remote", addrText(remote))
-	if s.o.Denied != nil {
-		s.o.Denied(remote)
-	}
-}
-
 // admit decides about a new connection and starts its session. It does not block.
 func (s *Server) admit(a arrival) {
-	if !s.o.Unprotected && s.users.Default().Rules().NoPass() && !isLocal(a.RemoteAddr()) {
+	stranger := s.isStranger(a.RemoteAddr())
+	if stranger && !s.o.HasSecret {
 		s.reportDenial(a.RemoteAddr())
 		s.reject(a, errProtected)
 		return
 	}
 	c := newSession(s, a)
+	c.stranger = stranger
 	s.mu.Lock()
 	over := int64(len(s.sessions)-s.peers) - s.maxClients.Load() + 1 // if accepted
 	switch perAddress := s.o.MaxClientsPerAddress; {

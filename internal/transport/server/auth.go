@@ -159,6 +159,10 @@ func (s *Session) authDeadline() time.Time {
 // authTimedOut handles a session that has missed authDeadline. It reports whether there is a last
 // reply to send.
 func (s *Session) authTimedOut() bool {
+	if s.stranger && !s.surplus {
+		s.deny()
+		return true
+	}
 	if s.surplus {
 		s.srv.counters.rejected.Add(1)
 		s.w.Error(errMaxClients)

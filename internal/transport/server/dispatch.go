@@ -75,6 +75,9 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 			next, taken, err := s.parser.Next(in[n:], s.limits.Load())
 			size = taken
 			switch {
+			case (err != nil) && s.stranger:
+				s.beginCommand()
+				s.deny()
 			case err != nil:
 				s.parseError(err, size)
 			case size == 0:
@@ -130,6 +133,10 @@ func (s *Session) beginCommand() {
 // nil for an unknown command.
 func (s *Session) dispatch(args [][]byte) *command.Command {
 	cmd := command.Lookup(args[0])
+	if s.stranger && ((cmd == nil) || ((cmd.ID != command.RCHello) && (cmd.ID != command.RCAuth))) {
+		s.deny()
+		return nil
+	}
 	if cmd == nil && s.relayed {
 		cmd = s.srv.o.Relay.Lookup(args[0])
 	}

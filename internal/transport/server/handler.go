@@ -81,6 +81,7 @@ type Client interface {
 	IsPeer() bool
 	SetPeer(bool)
 	SetTwin()
+	Welcome()
 	Push(msg []byte) bool
 	CloseAfterReply()
 	InDoubt() bool

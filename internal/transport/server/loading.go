@@ -80,7 +80,12 @@ func (l *lentListener) Close() error {
 // loadingHandler gets only the handshake of peers; dispatch refuses the commands of clients.
 type loadingHandler struct{ ended chan struct{} }
 
-func (h loadingHandler) Exec(c Client, _ *command.Command, _ [][]byte, _ *resp.Writer, mayWait bool) bool {
+func (h loadingHandler) Exec(c Client, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
+	if (cmd.ID == command.RCHello) && (string(args[2]) == command.ClientRealm) {
+		w.Error(errLoading)
+		return true
+	}
+
 	if mayWait {
 		<-h.ended
 		c.CloseAfterReply()

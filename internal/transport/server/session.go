@@ -83,6 +83,7 @@ type Session struct {
 	probed    bool                  // the kernel probes its client often; owned by watchReach
 
 	replicaAge uint16 // of the next command, see ReplicaAge; owned by the goroutine that drives the session
+	stranger   bool   // it may only prove a secret, see protected.go; owned likewise
 
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
@@ -137,7 +138,7 @@ func (s *Session) prepare() {
 	s.since = s.Age()
 	s.preAuthOutput = 0
 	s.user.Store(s.srv.users.Default())
-	s.setAuthed(s.srv.openDefault())
+	s.setAuthed(s.srv.openDefault() && !s.stranger)
 }
 
 func (s *Session) setAuthed(ok bool) {
@@ -219,6 +220,7 @@ func (s *Session) SetPeer(peer bool) {
 	s.srv.promote(s, peer)
 	if peer {
 		s.surplus = false
+		s.Welcome()
 	}
 	s.setAuthed(s.authed)
 }

@@ -44,16 +44,6 @@ func userLines(lines []string) string {
 	return "user " + strings.Join(lines, "\nuser ")
 }
 
-// Credentials are those that Users will have once a Server is made with these options.
-func Credentials(o *Options) ([]string, error) {
-	users, err := loadUsers(o)
-	if err != nil {
-		return nil, err
-	}
-
-	return users.Credentials(), nil
-}
-
 // loadUsers makes the users that the options describe. A file that does not exist
 // is an error: an operator who named one expects its users.
 func loadUsers(o *Options) (*acl.Users, error) {
@@ -107,8 +97,7 @@ func (s *Server) Users() *acl.Users { return s.users }
 
 // openDefault reports whether the user "default" needs no password.
 func (s *Server) openDefault() bool {
-	r := s.users.Default().Rules()
-	return r.NoPass() && r.On() && s.o.Login == nil
+	return s.users.Open() && s.o.Login == nil
 }
 
 func (s *Session) rules() *acl.Rules { return s.user.Load().Rules() }

@@ -37,6 +37,8 @@ type Access struct {
 	NodePassword                    bool
 	TLS                             bool
 	TLSCA, TLSCert, TLSKey, TLSName string
+	// ClusterSecret gets a command past the protected mode of nodes on other machines.
+	ClusterSecret string
 }
 
 // LoadAccess reads from a node's file and from the environment how to reach that node. It checks
@@ -100,6 +102,7 @@ func (s *sources) access(file string, environ []string, faults Faults) (Access, 
 		User: values[UserVariable], Password: setting.Password(values[password]), NodePassword: !inEnviron[password],
 		TLSCA: get("tls-ca"), TLSName: values[TLSNameVariable],
 	}
+	a.ClusterSecret = clusterSecretAmong(values)
 	a.TLS = a.TLSCA != "" || a.TLSName != "" || get("tls-cert") != ""
 	if text := values[TLSVariable]; text != "" {
 		on, err := setting.ParseSwitch(text)

@@ -41,7 +41,7 @@ func TestDefaults(t *testing.T) {
 		MaxMemory: int64(memory * 0.6), MaxValue: 256 << 10, MaxCollection: 64 << 20, SparedCollections: 0.75, Policy: "s3fifo", IO: "auto", BatchDelay: 60 * time.Microsecond,
 		AfterCrash: "fade", ReplicaMemory: 0.25, ReplicaRebuild: "eager", RefreshHints: "auto", Placement: "ring", Tokens: 160, Weight: 1, MaxClients: 10000, OutputLimit: 64 << 20, Databases: 16, LuaTimeLimit: 250 * time.Millisecond, TrackingKeys: 1_000_000, HotKeySample: 16, LinkBytes: 8 << 20, Version: "7.4.0",
 		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, SuspicionMult: 4, HoldDown: 3 * time.Second, TakeoverAfter: -1, SteadyAfter: -1,
-		JoinSteps: 8, JoinTime: 10 * time.Minute, TLSAuthClients: "yes", ProtectedMode: "auto",
+		JoinSteps: 8, JoinTime: 10 * time.Minute, TLSAuthClients: "yes", ProtectedMode: "yes",
 	}
 	if diff := cmp.Diff(want, c.Options); diff != "" {
 		t.Error(diff)

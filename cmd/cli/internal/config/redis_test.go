@@ -185,5 +185,5 @@ func TestImageChangesOnlyTheDefaultOfProtectedMode(t *testing.T) {
 
 	expect(t, Input{Environ: image, AsRedis: true}, "protected-mode=no|anybody who reaches")
 	expect(t, Input{Environ: image, File: save(t, "redis.conf", "protected-mode yes")}, "protected-mode=yes")
-	expect(t, Input{Environ: image}, "protected-mode=auto")
+	expect(t, Input{Environ: image}, "protected-mode=yes")
 }

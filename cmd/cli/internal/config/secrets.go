@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -69,7 +70,6 @@ func readSecret(path string) (string, error) {
 }
 
 // passwordsFromFiles fills in the passwords that commands are given as files, among variables by name.
-// It leaves a node's other secrets alone, since an operator may not be allowed to read them.
 func passwordsFromFiles(values map[string]string, inEnviron map[string]bool) Faults {
 	for _, prefix := range []string{ClientPrefix, setting.EnvPrefix} {
 		name := prefix + "PASSWORD"
@@ -90,4 +90,18 @@ func passwordsFromFiles(values map[string]string, inEnviron map[string]bool) Fau
 		return nil
 	}
 	return nil
+}
+
+// clusterSecretAmong returns the cluster secret among variables by name, or "". A file that cannot be read is no
+// fault: an operator may not be allowed to read it, and needs it only for nodes that have no password.
+func clusterSecretAmong(values map[string]string) string {
+	key := *lookup("cluster-secret")
+	text := values[key.Env()]
+	if file := values[key.Env()+"_FILE"]; (text == "") && (file != "") {
+		if info, err := os.Stat(file); (err == nil) && info.Mode().IsRegular() { // a pipe is meant for the node
+			text, _ = readSecret(file)
+		}
+	}
+
+	return strings.TrimSpace(text)
 }

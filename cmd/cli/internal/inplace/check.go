@@ -42,6 +42,7 @@ type question struct {
 	FirstUsers string            `json:"first_users"`
 	Users      string            `json:"users"`
 	Secrets    []string          `json:"secrets"` // digests, the used one first; none if it is alone
+	NeedsLogin bool              `json:"needs_login"`
 }
 
 // verdict is the answer, on the standard output. A refusal is an exit code with a message instead.
@@ -112,6 +113,7 @@ func (p *Process) questionOf(c *config.Config, now node.Running) question {
 		Changed:    now.Changed,
 		FirstUsers: p.users,
 		Users:      digest(now.Users...),
+		NeedsLogin: now.NeedsLogin,
 	}
 	delete(q.Changed, "password") // the users show it
 
