@@ -161,6 +161,7 @@ func (s *fakeSession) ReadsFresh() bool                               { return f
 func (s *fakeSession) Age() time.Duration                             { return 0 }
 func (s *fakeSession) Commands() uint16                               { return 0 }
 func (s *fakeSession) Lane() int                                      { return 0 }
+func (*fakeSession) ArrivedAlone() bool                               { return true }
 func (s *fakeSession) TriesAgain() bool                               { return false }
 func (*fakeSession) InvalidateKeys([]string, bool)                    {}
 func (s *fakeSession) IsPeer() bool                                   { return s.peer }

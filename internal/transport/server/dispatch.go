@@ -53,6 +53,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 	s.stale = int64(s.timer.since) > s.srv.holdAfter.Load()
 	var args [][]byte // of the last command
 	defer s.endPass(&v, &args)
+	s.lone.begin(len(in), s.suspended != nil)
 	if s.suspended != nil {
 		s.takePushes()
 		s.resume()
@@ -99,6 +100,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 			return n, runAgain
 		}
 	}
+	s.lone.drained()
 	return n, needBytes
 }
 
@@ -112,6 +114,7 @@ func (s *Session) execute(args [][]byte, size int) {
 		s.takePushes()
 	}
 	s.beginCommand()
+	s.lone.command(size)
 	cmd := s.dispatch(args)
 	if s.suspended == nil {
 		s.endCommand(cmd, args, size)

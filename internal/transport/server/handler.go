@@ -65,6 +65,7 @@ type Client interface {
 	Lane() int
 	Age() time.Duration
 	Commands() uint16
+	ArrivedAlone() bool
 	RemoteAddr() net.Addr
 	Name() string
 	Library() string

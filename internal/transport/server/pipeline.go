@@ -122,6 +122,7 @@ func (s *Session) executeIn(slot uint16, args [][]byte, size int) bool {
 		return false
 	}
 	s.mark, s.lastSeen, s.skip, s.timer.ran, w.Deferrable = len(w.Buf), cmd, false, true, !s.peer
+	s.lone.command(size)
 	if !s.srv.store.ExecIn(slot, s, cmd, args, w) {
 		return false
 	}

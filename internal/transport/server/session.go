@@ -78,6 +78,8 @@ type Session struct {
 
 	earlier uint16 // commands of the passes before; wraps
 
+	lone loneCommand
+
 	doubt     atomic.Pointer[doubt] // nil unless its bytes may have waited: late.go
 	cameAwake bool                  // it connected just after a standstill; under the mutex of the server
 	probed    bool                  // the kernel probes its client often; owned by watchReach
