@@ -50,6 +50,7 @@ keys of several slots. With --single it stands in for one Redis instead.
 FILE is YAML or a redis.conf. With a redis.conf, or under the name redis-server, the node
 has Redis's defaults: it is single, on port 6379. Redis's flags work too, such as --port,
 --bind, --maxmemory, --maxmemory-policy, --requirepass, --dir, --save and --appendonly no.
+At its first start, such a node loads the dump.rdb that Redis has left.
 
 With --data-dir or --warm-dir, a node saves for its next start the entries that no
 other node takes or has room for, and "ringcache cluster restart" restarts it in place.
@@ -153,13 +154,18 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		return startError(err)
 	}
 	defer removerOf(c.UnixSocket)()
+	load := findFirstLoad(c)
 	standIn, releaseDir := claimSnapshotDir(ctx, c, &o)
 	defer releaseDir()
+	if load, err = load.begin(&standIn, &o); err != nil {
+		return startError(err)
+	}
 	defer writePID(c)()
 	report := reportStart(o.Logger)
 	node, err := open(ctx, o, node.InstanceOptions{Listeners: listeners, Program: self, StandIn: standIn, SeedWatch: report.noteSeeds})
 	report.end()
 	if err != nil || node == nil {
+		load.undo()
 		return err
 	}
 	parts := node.Parts()

@@ -35,6 +35,10 @@ func newJoining(o *setting.Values) *joining {
 
 // join brings the node into its cluster, or leaves that to the background.
 func (r *Instance) join(ctx context.Context) error {
+	if r.n.o.StandIn.Fill != nil {
+		return r.startFilled(ctx)
+	}
+
 	j := r.joining
 	if j == nil {
 		return r.n.Start(ctx)

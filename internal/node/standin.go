@@ -18,6 +18,8 @@ type StandIn struct {
 	// AwaitDir is set for a single node whose directory another server still has. It returns true once this
 	// process has locked the directory. When ctx ends it makes a last attempt.
 	AwaitDir func(ctx context.Context) bool
+	// Fill, if set, gives a node without seeds its first keys, before any client is served. Its error ends the start.
+	Fill func(ctx context.Context, empty Filling) error
 	// Save has the save points that go with it, in Redis's words.
 	Save string
 	// Params are further answers to CONFIG GET.

@@ -1,6 +1,6 @@
 // Package importer owns copying an old cache into a cluster, and comparing the two. It reads
 // live servers (Redis and its relatives by SCAN, memcached by its metadump); package dumpfile adds
-// files. Entries enter by RING OFFER only, so a copy never overwrites or revives a key.
+// files. Entries enter a serving cluster by RING OFFER only, so a copy never overwrites or revives a key.
 //
 // It never changes a value in the old cache and does not know how that spreads keys over its servers. Each
 // value of this package belongs to one goroutine at a time.

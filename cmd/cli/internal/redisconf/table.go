@@ -87,7 +87,7 @@ var replaced = map[string]objection{
 // meaningless are the directives that tune parts of Redis which ring-cache does not have, or has in
 // another form. They include those of old releases, whose files are still in use.
 const meaningless = `acllog-max-len active-expire-effort activedefrag activerehashing always-show-logo
-	aof_rewrite_cpulist appenddirname appendfilename appendfsync bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist
+	aof_rewrite_cpulist appenddirname appendfilename appendfsync backupdirname bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist
 	client-output-buffer-limit crash-log-enabled crash-memcheck-enabled disable-thp
 	dual-channel-replication-enabled dynamic-hz enable-module-command enable-protected-configs events-per-io-thread
 	extended-redis-compatibility glueoutputbuf gopher-enabled hash-seed hide-user-data-from-log hll-sparse-max-bytes hz
@@ -95,7 +95,7 @@ const meaningless = `acllog-max-len active-expire-effort activedefrag activereha
 	latency-tracking-info-percentiles lfu-decay-time lfu-log-factor list-compress-depth locale-collate
 	log-timestamp-format lookahead lua-replicate-commands masterauth masteruser
 	max-new-connections-per-cycle max-new-tls-connections-per-cycle maxmemory-eviction-tenacity maxmemory-samples
-	min-replicas-max-lag min-slaves-max-lag mptcp no-appendfsync-on-rewrite oom-score-adj oom-score-adj-values
+	min-replicas-max-lag min-slaves-max-lag mptcp no-appendfsync-on-rewrite off-cpu-tracking oom-score-adj oom-score-adj-values
 	prefetch-batch-max-size primaryauth primaryuser proc-title-template propagation-error-behavior rdbchecksum
 	rdbcompression sanitize-dump-payload server-cpulist server_cpulist set-proc-title shutdown-timeout
 	stop-writes-on-bgsave-error supervised syslog-facility syslog-ident tcp-backlog tcp-keepalive
@@ -106,8 +106,8 @@ const meaningless = `acllog-max-len active-expire-effort activedefrag activereha
 	replica-serve-stale-data`
 
 // meaninglessFamilies begin the names of more such directives.
-const meaninglessFamilies = `active-defrag- aof- array- auto-aof- cluster-allow- cluster-announce- cluster-config-
-	cluster-replica- cluster-slave- cluster-slot-migration- hash-max- lazyfree- list-max- rdb- rdma- repl-
+const meaninglessFamilies = `active-defrag- aof- array- auto-aof- backup- cluster-allow- cluster-announce- cluster-config-
+	cluster-replica- cluster-slave- cluster-slot-migration- hash-max- hash-min-template- hash-rdb-load- lazyfree- list-max- rdb- rdma- repl-
 	replica-announce replica-ignore- set-max- slave- slot-migration- slowlog-entry- stream- tls-session- vm- vset- zset-max-`
 
 func among(list, name string) bool { return slices.Contains(strings.Fields(list), name) }

@@ -38,6 +38,8 @@ type Result struct {
 	Daemonize  bool
 	Dir        string       // Redis's working directory; "" is that of the process
 	Save       string       // the save points, if they give the node a data directory
+	NodeDir    string       // the node's directory in Dir, whether or not it saves there
+	Snapshot   string       // Redis's file, if a first start should load it; it may not exist
 	Bind       string       // as it was written
 	Disabled   []command.ID // by rename-command
 	Ignored    []string     // the names of the directives without a meaning here
@@ -218,7 +220,14 @@ func (t *translation) persistence(port string) {
 		return
 	}
 
+	// Several servers may share one dir, but not one data directory.
+	if port == "0" {
+		port = filepath.Base(cmp.Or(t.last["unixsocket"].value(), port))
+	}
+	t.NodeDir = t.path("ringcache-" + port)
+
 	t.warnOfAppendOnlyFiles(dir)
+	t.findSnapshot(dir)
 
 	// Without a word on it, Redis saves in its working directory. A member of a cluster hands its keys
 	// over instead, and a data directory would give it another ID.
@@ -227,21 +236,33 @@ func (t *translation) persistence(port string) {
 		return
 	}
 
-	// Several servers may share one dir, but not one data directory.
-	if port == "0" {
-		port = filepath.Base(cmp.Or(t.last["unixsocket"].value(), port))
-	}
 	if !dir.given() {
 		dir = Directive{Name: save.Name, Where: save.Where} // a data-dir from anywhere overrides this guess
 	}
 	t.Save = t.savePoints()
-	t.set("data-dir", t.path("ringcache-"+port), dir)
+	t.set("data-dir", t.NodeDir, dir)
 	t.warn(strongest(save, dir), "there are no periodic snapshots: the keys are saved at a clean stop, and a crash loses them")
+}
 
-	snapshot := t.path(cmp.Or(t.last["dbfilename"].value(), "dump.rdb"))
-	if _, err := os.Stat(snapshot); err == nil {
-		t.warn(dir, "%s is neither loaded nor changed, so remove it before Redis starts again. Until a client writes, "+
-			"`ringcache import copy --force --config FILE --from %[1]s` can copy its keys", snapshot)
+// findSnapshot names the file from which Redis would start, even with save "". A member of a cluster
+// does not load it, since the others may have changed its keys.
+func (t *translation) findSnapshot(dir Directive) {
+	name := "dump.rdb"
+	if d := t.last["dbfilename"]; d.given() {
+		name = d.value()
+	}
+	if (name == "") || (!t.Defaults && !dir.given()) {
+		return
+	}
+
+	fate := "is neither loaded nor changed"
+	if t.Defaults && !t.Seeded {
+		t.Snapshot = t.path(name)
+		fate = "is loaded only at the node's first start, and never changed"
+	}
+
+	if _, err := os.Stat(t.path(name)); err == nil {
+		t.warn(dir, "%s %s, so remove it before Redis starts again, or deleted keys come back", t.path(name), fate)
 	}
 }
 
