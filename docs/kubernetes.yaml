@@ -70,7 +70,7 @@ spec:
       containers:
         - name: ringcache
           image: RINGCACHE_IMAGE
-          args: [serve, --profile=production, --max-value=4mb, --on-message-gap=close, --pubsub-counts=all, --timeout=2500ms, --current-replicas=on] # as in deploy/production
+          args: [serve, --profile=production, --max-value=4mb] # as in deploy/production
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

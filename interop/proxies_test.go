@@ -17,7 +17,7 @@ func TestSocketIOFoundOnlyTheClientsOfItsOwnMachine(t *testing.T) {
 
 	nodes := startCluster(t, 2)
 	for range 3 {
-		_, port, _ := net.SplitHostPort(startProxy(t, freeAddr(t), nodes, "--timeout", "1m", "--pubsub-counts", "all").Addr)
+		_, port, _ := net.SplitHostPort(startProxy(t, freeAddr(t), nodes, "--timeout", "1m").Addr)
 		args = append(args, port)
 	}
 

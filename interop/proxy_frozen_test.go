@@ -29,7 +29,10 @@ func TestProxyDrillFrozenNodeOnASharedConnection(t *testing.T) {
 	}
 	isFrozen := func(key string) bool { return owners[slotOf(key)] == frozen.Addr }
 
-	proxies := map[string][]string{"default": {binary}, "fail-fast off": {binary, "--fail-fast=off"}}
+	proxies := map[string][]string{
+		"fail-fast auto": {binary, "--timeout=1s", "--fail-fast=auto"},
+		"fail-fast off":  {binary, "--timeout=1s"},
+	}
 	if earlier := os.Getenv(earlierProxyEnv); earlier != "" {
 		proxies["earlier"] = []string{earlier}
 	}

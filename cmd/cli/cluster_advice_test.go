@@ -7,26 +7,6 @@ import (
 	"testing"
 )
 
-func TestStatusWasSilentAboutAProxyThatReadsNoReplicas(t *testing.T) {
-	for _, replicas := range []string{"1", "0"} {
-		base := freePorts(t, 3)
-		addr := devAddr(base)
-		plain := devAddr(base + 1)
-		profiled := devAddr(base + 2)
-		start(t, command(t, nil, "serve", "--addr", addr, "--max-memory", "16mb", "--replicas", replicas))
-		start(t, command(t, nil, "proxy", "--addr", profiled, "--upstream", addr, "--profile", "production"))
-		proxy := start(t, command(t, nil, "proxy", "--addr", plain, "--upstream", addr, "--drain-timeout", "1s"))
-
-		status := clusterCmd(t, addr, "status")
-		if strings.Contains(status, plain+" on 127.0.0.1") != (replicas == "1") || strings.Contains(status, profiled) {
-			t.Errorf("with %s replicas:\n%s", replicas, status)
-		}
-
-		proxy.stop(t, syscall.SIGTERM)
-		until(t, "the note ends with the proxy", func() bool { return !strings.Contains(clusterCmd(t, addr, "status"), plain) })
-	}
-}
-
 func TestOperatorHadToGuessHowANodeStaysAway(t *testing.T) {
 	base := freePorts(t, 3)
 	addr := devAddr(base)

@@ -29,6 +29,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/adminhttp"
 	"github.com/ringcache/ringcache/internal/transport/certs"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -141,13 +142,12 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", MaxDedicated: keys.Links,
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
 		Split:             proxy.Splitting(keys.SplitTransactions),
-		CloseAfterGap:     keys.OnMessageGap == "close",
-		CountForAll:       keys.PubSubCounts == "all",
+		KeepAfterGap:      keys.OnMessageGap == "log",
+		CountOwnOnly:      keys.PubSubCounts == "own",
 		ClosePortFirst:    keys.ClosePortFirst,
-		WaitForHungNodes:  keys.FailFast == "off",
-		FailHungSooner:    keys.FailFast == "on",
+		FailFast:          map[string]proxy.FailFast{"on": proxy.FailAfterTimeouts, "auto": proxy.FailAfterPause}[keys.FailFast],
 		ReplicaReads:      keys.ReplicaReads,
-		CurrentReplicas:   keys.CurrentReplicas,
+		LaggingReplicas:   !keys.CurrentReplicas,
 		Listener:          self.Listener(inplace.Proxy),
 		MemcachedListener: self.Listener(inplace.Memcached),
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),
@@ -165,7 +165,8 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		if err != nil {
 			return nil, err
 		}
-		po.Old, po.Plan = &old, cutover.New(keys.Step, keys.Timeout).Remember(old.Addrs, o.Logger)
+		po.Old = &old
+		po.Plan = cutover.New(keys.Step, po.CommandTimeout()).Remember(old.Addrs, o.Logger)
 		o.Logger.Info("the proxy is moving from an old cache", "old", strings.Join(old.Addrs, ","), "step", keys.Step)
 	}
 	if !alone {
@@ -178,6 +179,8 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 			u.Dialer = po.Server.TLS.Dialer(new(net.Dialer))
 		}
 	}
+	// Nodes without a password admit a proxy of another machine by the cluster secret. The proxy's own clients gain nothing by it.
+	po.Upstream.Dialer = respclient.ProveSecret(po.Upstream.Dialer, o.ClusterSecret, po.Upstream.Username, po.Upstream.Password)
 	p, err = proxy.Start(po)
 	return p, startError(err)
 }

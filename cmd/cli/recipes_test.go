@@ -75,16 +75,8 @@ func wantProduction(t *testing.T, recipe, command string, got map[string]string,
 
 	file := map[string]string{"serve": nodeFile, "proxy": proxyFile}[command]
 	want := settingsOf(t, secretsOfARecipe, "ringcache", command, "--config", repository+file)
-	if want["profile"] != "production" || want["on-message-gap"] != "close" {
+	if (want["admin"] == "") || ((command == "serve") && (want["profile"] != "production")) {
 		t.Fatalf("%s has only %v", file, want)
-	}
-
-	// A node without a proxy warns of a timeout, so only the proxy's file has it. The same goes for current-replicas,
-	// which would keep such a node from going back to 0.2.0.
-	if got["proxy-addr"] != "" {
-		ofProxy := settingsOf(t, secretsOfARecipe, "ringcache", "proxy", "--config", repository+proxyFile)
-		want["timeout"] = ofProxy["timeout"]
-		want["current-replicas"] = ofProxy["current-replicas"]
 	}
 
 	for _, key := range free {

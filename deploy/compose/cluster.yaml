@@ -21,10 +21,6 @@ x-node: &node
     RINGCACHE_PROFILE: production
     RINGCACHE_MAX_VALUE: 4mb
     RINGCACHE_AWAIT_MEMBERS: 20s
-    RINGCACHE_ON_MESSAGE_GAP: close
-    RINGCACHE_PUBSUB_COUNTS: all
-    RINGCACHE_TIMEOUT: 2500ms # of the built-in proxy, as in ../production/proxy.yaml
-    RINGCACHE_CURRENT_REPLICAS: "on" # likewise
     RINGCACHE_ADMIN: 127.0.0.1:8500 # console.yaml opens the console; Prometheus needs 0.0.0.0:8500
     # Where and how the nodes run.
     RINGCACHE_ADDR: ":7001"

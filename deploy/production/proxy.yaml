@@ -6,17 +6,11 @@ addr: 127.0.0.1:6379
 # Several nodes, so that the proxy can start while one is down.
 upstream: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
 
-# Read from replicas while a node is silent.
-profile: production
-# But not from one that was already behind, as after a cut. Such a read waits for its node. Release 0.2.0 refuses this line.
-current-replicas: on
-# Close subscribers that may have missed messages, so that they know.
-on-message-gap: close
-# PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
-pubsub-counts: all
-# Calls outlast a node's pause of 2 s, and still end before a client's usual 3 s. The price: when a machine dies
-# silently, a write to it holds a worker of the application for so long. fail-fast: on needs a shorter timeout.
-timeout: 2500ms
+# When a machine dies silently, calls for its keys wait through the failover. With these two lines, replicas answer most
+# reads meanwhile, and other calls fail after a second. The price: old values, and errors that Django and Rails take
+# for a logout. See docs/operate/proxy.md#failures.
+#replica-reads: on
+#fail-fast: on
 
 # /metrics and /readyz, for this machine only. Prometheus on another one needs 0.0.0.0:8501.
 # A node on this machine has port 8500.

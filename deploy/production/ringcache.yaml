@@ -28,12 +28,6 @@ await-members: 20s
 # The console, /metrics and /readyz, for this machine only. Prometheus on another one needs 0.0.0.0:8500.
 admin: 127.0.0.1:8500
 
-# For a built-in proxy (proxy-addr): close subscribers that may have missed messages, so that they know.
-on-message-gap: close
-# And PUBSUB counts the subscribers of all proxies, as Socket.IO needs.
-pubsub-counts: all
-# With proxy-addr, also set "timeout: 2500ms" and "current-replicas: on", which proxy.yaml explains.
-
 # TLS, with passwords for clients. Turning it on later means stopping the whole cluster.
 #tls-cert: /etc/ringcache/node.pem
 #tls-key: /etc/ringcache/node.key

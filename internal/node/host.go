@@ -118,9 +118,6 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 		f.Unreached = n.conns.Unreached(control.ProbeWait)
 		wg.Wait()
 	}
-	if probe && n.front != nil {
-		f.OwnerOnlyProxies = n.front.OwnerOnlyProxies(n.o.Host)
-	}
 }
 
 func (n host) FillStats(st *stats.Node, want info.Selection) { n.services.Figures(st, want) }

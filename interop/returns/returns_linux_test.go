@@ -55,10 +55,6 @@ func runScript(t *testing.T, binary, name, script string) {
 	dir := filepath.Join(filepath.Dir(binary), "returns-"+name)
 	args := []string{"-ringcache", binary, "-files", "../../deploy/production", "-dir", dir, "-sessions", "750", "-script", script}
 
-	// On a starved machine a proxy takes a slow owner for a silent one, and asks a replica. That may lack a write through
-	// another door, as the manual says. The judge counts it as harm, and it would fail the gate whenever that is busy.
-	args = append(args, "-proxy-flags", "--replica-reads=off")
-
 	total, err := drill(t.Context(), args, t.Output())
 	if err != nil {
 		logFirstHistories(t, dir)

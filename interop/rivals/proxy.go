@@ -15,10 +15,14 @@ const lastSlot = 16383
 
 // startProxy runs the one proxy beside the application.
 func (r *run) startProxy(ctx context.Context) error {
-	proxy := machines.Proxy{Binary: r.proxyBinary, Flags: strings.Fields(r.ProxyFlags)}
+	// The studies count the requests that are answered during a fault, so their proxy does not wait through it.
+	flags := "--fail-fast=auto --timeout=1s "
+	proxy := machines.Proxy{Binary: r.proxyBinary}
 	if (r.result.Product == production) || (r.result.Product == valkey) { // with one timeout, so that their calls fail alike
 		proxy.Files = r.files
+		flags = "--fail-fast=auto --timeout=2500ms --replica-reads=on "
 	}
+	proxy.Flags = strings.Fields(flags + r.ProxyFlags)
 
 	return r.cluster.StartProxy(ctx, proxy)
 }

@@ -69,7 +69,7 @@ func (p *Proxy) newAccount(as credentials) (*account, error) {
 		}
 		a.peers = append(a.peers, peers)
 
-		o.StallAfter = longestListing * p.o.Timeout
+		o.StallAfter = longestListing * p.nodeWait
 		listers, err := respclient.NewPeers(o)
 		if err != nil {
 			return nil, err

@@ -19,6 +19,18 @@ import (
 // two suspicions of one node.
 const suspectEvery = 100 * time.Millisecond
 
+// FailFast says after which silence a node counts as hung.
+type FailFast uint8
+
+const (
+	// FailNever lets every command wait for its timeout.
+	FailNever FailFast = iota
+	// FailAfterPause waits for longestPause or the timeout, whichever is longer.
+	FailAfterPause
+	// FailAfterTimeouts waits for two timeouts, if that is sooner.
+	FailAfterTimeouts
+)
+
 // longestPause is the silence through which commands wait, unless their timeout is longer.
 const longestPause = 3 * time.Second
 
@@ -94,7 +106,7 @@ func (b *breakers) Silent(addr string, silence time.Duration) {
 	p := b.u.p
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if p.o.WaitForHungNodes || p.ctx.Err() != nil || b.find(addr) != nil || !b.oneOfSeveral(addr) {
+	if (p.o.FailFast == FailNever) || p.ctx.Err() != nil || b.find(addr) != nil || !b.oneOfSeveral(addr) {
 		return
 	}
 
@@ -111,7 +123,7 @@ func (b *breakers) Silent(addr string, silence time.Duration) {
 func (b *breakers) timeToAnswer(silence time.Duration) time.Duration {
 	o := &b.u.p.o
 	tolerated := max(longestPause, o.Timeout)
-	if o.FailHungSooner {
+	if o.FailFast == FailAfterTimeouts {
 		tolerated = min(tolerated, 2*o.Timeout)
 	}
 

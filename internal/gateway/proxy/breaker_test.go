@@ -132,7 +132,7 @@ func TestFrozenNodeDoesNotHoldUpCommandsForOthers(t *testing.T) {
 		{"", "WATCH $a"},
 		{"secret", "HELLO 3; SET $a A"}, // it waits for a connection
 	} {
-		withFreezer(t, Options{Upstream: Upstream{Password: c.password}}, func(f *freezer) {
+		withFreezer(t, Options{FailFast: FailAfterPause, Upstream: Upstream{Password: c.password}}, func(f *freezer) {
 			f.freeze(c.first)
 
 			for range 3 { // also when the connections to the node have been given up
@@ -157,7 +157,7 @@ func TestFrozenNodeDoesNotHoldUpCommandsForOthers(t *testing.T) {
 }
 
 func TestFrozenNodeDoesNotHoldUpMemcachedClients(t *testing.T) {
-	withFreezer(t, Options{MissOnFailure: true}, func(f *freezer) {
+	withFreezer(t, Options{FailFast: FailAfterPause, MissOnFailure: true}, func(f *freezer) {
 		c, err := f.sim.Net.Dialer("client")(f.t.Context(), f.proxy.MemcachedAddr())
 		check(f.t, err)
 		defer c.Close()
@@ -186,7 +186,7 @@ func TestFrozenNodeDoesNotHoldUpMemcachedClients(t *testing.T) {
 }
 
 func TestSlotsOfAFrozenNodeAreServedOnceItIsReplaced(t *testing.T) {
-	withFreezer(t, Options{}, func(f *freezer) {
+	withFreezer(t, Options{FailFast: FailAfterPause}, func(f *freezer) {
 		f.freeze("GET $a")
 		f.sim.Rumours.Bury(f.sim.ID("b"), f.sim.ID("a"))
 		f.sim.Rumours.Bury(f.sim.ID("c"), f.sim.ID("a"))
@@ -204,8 +204,8 @@ func TestShortPausesFailNoMoreCommandsThanWithoutFailFast(t *testing.T) {
 	const gap = 100 * time.Millisecond
 	pauses := []time.Duration{950 * time.Millisecond, 1450 * time.Millisecond, 2950 * time.Millisecond, 950 * time.Millisecond}
 
-	for _, waits := range []bool{false, true} {
-		withFreezer(t, Options{WaitForHungNodes: waits}, func(f *freezer) {
+	for _, failFast := range []FailFast{FailAfterPause, FailNever} {
+		withFreezer(t, Options{FailFast: failFast}, func(f *freezer) {
 			c := f.dial()
 			for _, pause := range pauses {
 				f.sim.Net.Pause("a", true)
@@ -217,7 +217,7 @@ func TestShortPausesFailNoMoreCommandsThanWithoutFailFast(t *testing.T) {
 
 				// Those of the last second are answered within their timeout.
 				if got := strings.Count(c.read(sent), "OK"); got != int(time.Second/gap) {
-					f.t.Errorf("waits %v: %d of %d commands survived a pause of %v", waits, got, sent, pause)
+					f.t.Errorf("fail-fast %v: %d of %d commands survived a pause of %v", failFast, got, sent, pause)
 				}
 			}
 		})
@@ -231,7 +231,12 @@ func TestCommandsStillWaitUnlessTheirNodeHangs(t *testing.T) {
 		"one connection is silent": func(f *freezer) { f.sim.Net.Drop("proxy", "a") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFreezer(t, Options{WaitForHungNodes: name == "fail-fast is off"}, func(f *freezer) {
+			o := Options{FailFast: FailAfterPause}
+			if name == "fail-fast is off" {
+				o.FailFast = FailNever
+			}
+
+			withFreezer(t, o, func(f *freezer) {
 				fault(f)
 				c := f.dial()
 				for range 5 {

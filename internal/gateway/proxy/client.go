@@ -31,7 +31,8 @@ type client struct {
 	pipe     *respclient.Pipeline // of the requests in flight
 	inFlight int
 	writing  int       // those of them that may write
-	drained  sync.Cond // flying has reached 0
+	storing  int       // those that a message must not overtake
+	drained  sync.Cond // inFlight or storing has reached 0
 	queue    []job
 	running  bool // a goroutine works on the queue; new commands join it
 	leaving  bool
@@ -84,10 +85,13 @@ func (c *client) forget() {
 	}
 }
 
-// leave ends blocking commands, now and later.
+// leave ends blocking commands, now and later. The others wait through no failover.
 func (c *client) leave() {
 	c.loop.Lock()
 	defer c.loop.Unlock()
+	if !c.leaving && (c.inFlight > 0) {
+		c.pipe.Shorten(c.id, c.p.extraWait())
+	}
 	c.leaving = true
 	if c.unblock != nil {
 		c.unblock(errLeaving)
@@ -135,6 +139,9 @@ func (c *client) execute(u *upstream, j *job) {
 	sh, err := u.shape.Load(), error(nil)
 	if j.kind != local {
 		sh, err = u.awaitShape(c.p.started.Add(r.call.Deadline))
+	}
+	if err == nil && j.kind != local && c.awaitStores(sh, &j.Command) {
+		r.call.Deadline = time.Since(c.p.started) + c.p.o.Timeout
 	}
 	if err == nil && c.tryStart(u, j) {
 		return

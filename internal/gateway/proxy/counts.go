@@ -6,26 +6,28 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/msgfeed"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 // Applications such as Socket.IO ask PUBSUB NUMSUB how many servers there are, and each server may have a proxy of its own.
-// Every node has a feed of every proxy, with all its topics. With Options.CountForAll a feed also says which of them have more
-// than one subscriber, so any one node can answer for all proxies.
+// Every node has a feed of every proxy, with all its topics. A feed also says which of them have more than one subscriber, so any one
+// node can answer PUBSUB for all proxies, and count the receivers of a PUBLISH.
 
 const (
 	// countsPerCommand bounds the words of one CLIENT CAPA.
 	countsPerCommand = 512
-	// countTries is how many nodes are asked at most. While a cluster is upgraded, only some can answer.
+	// countTries is how many nodes are asked in a row. One that has just started cannot answer yet.
 	countTries = 3
 )
 
 // Recount implements server.Relay.
 func (h handler) Recount(kind command.ID, name string, subscribers int) {
-	if !h.o.CountForAll {
+	if h.o.CountOwnOnly {
 		return
 	}
 
@@ -76,7 +78,7 @@ func (s *subscriber) tellCounts(f *feed) {
 func (h handler) AnswerPubSub(id command.ID, args [][]byte) []byte {
 	u, _ := h.route()
 	sh := u.shape.Load()
-	if !h.o.CountForAll || sh == nil {
+	if h.o.CountOwnOnly || sh == nil {
 		return nil
 	}
 	if !sh.native || !sh.cluster {
@@ -84,35 +86,55 @@ func (h handler) AnswerPubSub(id command.ID, args [][]byte) []byte {
 		return nil
 	}
 
-	var lacks string
-	var failure error
+	ctx, cancel := context.WithTimeout(h.ctx, h.o.Timeout)
+	defer cancel()
+
+	reply, lacks, failure := u.countForAll(ctx, id, args)
+	for (failure != nil) && (u.breakers.countOpen() == 0) && await.Sleep(ctx, resubscribeEvery) {
+		_ = u.refresh(ctx, freshTable) // the old table may do
+		reply, lacks, failure = u.countForAll(ctx, id, args)
+	}
+
+	switch {
+	case failure != nil: // this proxy's own count would look like an answer
+		var w resp.Writer
+		w.Error(unavailable(failure))
+		return w.Buf
+	case reply == nil:
+		h.countOwnOnly(lacks)
+	}
+
+	return reply
+}
+
+// countForAll asks some nodes in turn. It returns the first good reply, or else what a node lacks for one, or else a failure.
+func (u *upstream) countForAll(ctx context.Context, id command.ID, args [][]byte) (_ []byte, lacks string, failure error) {
 	nodes := u.nodes()
-	for _, addr := range nodes[:min(len(nodes), countTries)] {
-		before := h.srv.OwnCounts(id, args)
-		reply, why, err := u.askForSums(addr, args)
+	nodes = nodes[:min(len(nodes), countTries)]
+
+	for _, addr := range nodes {
+		before := u.p.srv.OwnCounts(id, args)
+		share, cancel := context.WithTimeout(ctx, min(u.p.nodeWait, u.p.o.Timeout/time.Duration(len(nodes))))
+		reply, why, err := u.askForSums(share, addr, args)
+		cancel()
 
 		switch {
 		case err != nil:
 			failure = err
 		case why != "":
 			lacks = why
-		case isTooFew(countsIn(id, decode(reply)), before, h.srv.OwnCounts(id, args)):
+		case isTooFew(countsIn(id, decode(reply)), before, u.p.srv.OwnCounts(id, args)):
 			failure = fmt.Errorf("%s: %w", addr, errTooFew)
 		default:
-			return reply
+			return reply, "", nil
 		}
 	}
 
-	if lacks != "" || failure == nil {
-		h.countOwnOnly(lacks)
-		return nil
+	if lacks != "" {
+		return nil, lacks, nil
 	}
 
-	// This proxy's own count would look like an answer.
-	var w resp.Writer
-	w.Error(unavailable(failure))
-
-	return w.Buf
+	return nil, "", failure
 }
 
 // errTooFew is the answer of a node that has just started or come back, and to which the proxies have yet to subscribe.
@@ -148,13 +170,10 @@ func isTooFew(counts, before, after []int64) bool {
 }
 
 // askForSums returns a node's reply to PUBSUB for all feeds, or what it lacks for that.
-func (u *upstream) askForSums(addr string, args [][]byte) (reply []byte, lacks string, err error) {
+func (u *upstream) askForSums(ctx context.Context, addr string, args [][]byte) (reply []byte, lacks string, err error) {
 	if err := u.breakers.Check(addr); err != nil {
 		return nil, "", err
 	}
-
-	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
-	defer cancel()
 
 	// A list of channels can be long, so it stays off the shared connections. It is the same in both protocols.
 	x, err := u.p.dedicated.get(ctx, connKey{u, u.p.own, addr, 2})
@@ -186,7 +205,7 @@ func (u *upstream) askForSums(addr string, args [][]byte) (reply []byte, lacks s
 
 func (p *Proxy) countOwnOnly(why string) {
 	p.ownCountsLogged.Do(func() {
-		p.log.Warn("PUBSUB counts only this proxy's subscribers, in spite of pubsub-counts; that needs a cluster of 0.2.0 or later, "+
-			"and +pubsub +client|capa for the proxy's user", "why", why)
+		p.log.Warn("PUBSUB counts only this proxy's subscribers; those of all proxies need a cluster of ring-cache, "+
+			"and +pubsub +client|capa for the proxy's user; if that is as meant, set pubsub-counts: own", "why", why)
 	})
 }

@@ -10,9 +10,9 @@ import (
 
 func TestProxiesCountedOnlyTheirOwnSubscribers(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		one := s.proxy("one", Options{CountForAll: true})
-		two := s.proxy("two", Options{CountForAll: true})
-		asking := s.dial(s.proxy("three", Options{CountForAll: true}).Addr())
+		one := s.proxy("one", Options{})
+		two := s.proxy("two", Options{})
+		asking := s.dial(s.proxy("three", Options{}).Addr())
 
 		var last *conn
 		for _, p := range []*Proxy{one, two, two, two} {
@@ -45,18 +45,18 @@ func TestProxiesCountedOnlyTheirOwnSubscribers(t *testing.T) {
 	})
 }
 
-func TestPubSubStaysLocalWithoutTheSettingOrTheRight(t *testing.T) {
+func TestPubSubStaysLocalIfToldToOrWithoutTheRight(t *testing.T) {
 	users := func(o *node.Options) { o.Users = []string{"proxy on >pw ~* &* +@all -pubsub"} }
 
 	withSite(t, users, func(t *testing.T, s *site) {
 		var log sharedLog
-		unset := s.proxy("unset", Options{})
-		limited := s.proxy("limited", log.into(Options{CountForAll: true, Upstream: limitedUser}))
-		for _, p := range []*Proxy{unset, unset, limited} {
+		own := s.proxy("own", Options{CountOwnOnly: true})
+		limited := s.proxy("limited", log.into(Options{Upstream: limitedUser}))
+		for _, p := range []*Proxy{own, own, limited} {
 			s.dial(p.Addr()).do("SUBSCRIBE requests")
 		}
 
-		s.dial(unset.Addr()).want("PUBSUB NUMSUB requests", "[requests 2]")
+		s.dial(own.Addr()).want("PUBSUB NUMSUB requests", "[requests 2]")
 		s.dial(limited.Addr()).want("PUBSUB NUMSUB requests; PUBSUB NUMPAT", "[requests 1]; 0")
 		if lines := log.count("counts only this proxy's subscribers"); lines != 1 {
 			t.Errorf("%d lines in the log: %s", lines, &log.text)
@@ -76,14 +76,14 @@ func TestPubSubStaysLocalBeforeAnEarlierRelease(t *testing.T) {
 		return ""
 	})
 
-	dial(t, startProxy(t, Options{CountForAll: true}, earlier.addrs[0]).Addr()).want("PUBSUB NUMSUB requests", "[requests 0]")
+	dial(t, startProxy(t, Options{}, earlier.addrs[0]).Addr()).want("PUBSUB NUMSUB requests", "[requests 0]")
 }
 
 func TestOwnCountPassedForThatOfAllWhileNoNodeAnswered(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{CountForAll: true})
+		p := s.proxy("proxy", Options{})
 		c := s.dial(p.Addr())
-		s.dial(s.proxy("other", Options{CountForAll: true}).Addr()).do("SUBSCRIBE requests")
+		s.dial(s.proxy("other", Options{}).Addr()).do("SUBSCRIBE requests")
 
 		first, others := publishingNode(p)
 		s.Net.Block("proxy", first, true)
@@ -109,7 +109,7 @@ func TestCountBelowTheProxysOwnIsNoAnswer(t *testing.T) {
 		"PUBSUB NUMPAT":               "1",
 	} {
 		withSite(t, nil, func(t *testing.T, s *site) {
-			p := s.proxy("proxy", Options{CountForAll: true})
+			p := s.proxy("proxy", Options{KeepAfterGap: true})
 			for range 2 {
 				s.dial(p.Addr()).do("SUBSCRIBE requests; SSUBSCRIBE room; PSUBSCRIBE r*")
 			}
@@ -126,6 +126,49 @@ func TestCountBelowTheProxysOwnIsNoAnswer(t *testing.T) {
 			if got := c.do(question); got != want && !strings.HasPrefix(got, "-RCUNAVAILABLE") {
 				t.Errorf("%s gives %s, want %s or an error", question, got, want)
 			}
+		})
+	}
+}
+
+func TestPublishCountsTheSubscribersOfAllProxies(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		one := s.proxy("one", Options{})
+		two := s.proxy("two", Options{})
+
+		var last *conn
+		for _, p := range []*Proxy{one, one, two, two, two} {
+			last = s.dial(p.Addr())
+			last.do("SUBSCRIBE news; SSUBSCRIBE room; PSUBSCRIBE n*")
+		}
+
+		const script = "return(redis.call('publish','news','m'))"
+		for _, p := range []*Proxy{one, two, s.proxy("three", Options{})} {
+			c := s.dial(p.Addr())
+			c.want("PUBLISH news m; PUBLISH night m; SPUBLISH room m; PUBLISH other m", "10; 5; 5; 0")
+			c.want("EVAL "+script+" 1 k; MULTI; SET k v; PUBLISH news m; EXEC", "10; OK; QUEUED; QUEUED; [OK 10]")
+		}
+
+		last.Close()
+		s.replace("a", "b")
+		s.settle()
+		s.dial(one.Addr()).want("PUBLISH news m; SPUBLISH room m", "8; 4")
+	})
+}
+
+func TestPublishCountsEachOwnSubscriberOnceWhereTheNodesAreNotTold(t *testing.T) {
+	for name, o := range map[string]Options{
+		"pubsub-counts own":   {CountOwnOnly: true},
+		"without client|capa": {Upstream: Upstream{Username: "plain", Password: "pw"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, withoutOwnFeeds, func(t *testing.T, s *site) {
+				p := s.proxy("proxy", o)
+				for range 3 {
+					s.dial(p.Addr()).do("SUBSCRIBE news; SSUBSCRIBE room")
+				}
+
+				s.dial(p.Addr()).want("PUBLISH news m; SPUBLISH room m; PUBSUB NUMSUB news", "3; 3; [news 3]")
+			})
 		})
 	}
 }

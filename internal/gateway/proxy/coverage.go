@@ -241,10 +241,10 @@ func (s *subscriber) release() {
 		overlaps = overlaps || f.answered < f.stopsAt
 	}
 
-	var carriers []string
+	carriers := carriers{}
 	for _, f := range s.feeds {
 		if f == s.coverage.carrier || slices.Contains(s.coverage.own, f) {
-			carriers = append(carriers, f.addr)
+			carriers[f.addr] = f.isOwn() && !s.u.p.o.CountOwnOnly
 		}
 
 		switch {

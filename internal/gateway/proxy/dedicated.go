@@ -68,13 +68,18 @@ func (ps *connPool) get(ctx context.Context, key connKey) (*dedicatedConn, error
 		// A server may have closed it meanwhile. A real command that fails there could not be repeated,
 		// since nobody would know whether it ran.
 		if p.key == key && time.Since(p.since) > dedicatedTrusted {
-			_, _ = p.do(ctx, resp.AppendCommandStrings(nil, "PING"), 0)
+			if _, err := p.do(ctx, resp.AppendCommandStrings(nil, "PING"), 0); errors.Is(err, respclient.ErrReplaced) {
+				ps.put(p)
+				return nil, &respclient.Error{Addr: key.addr, Err: respclient.ErrReplaced}
+			}
 		}
 		if p.key == key && !p.broken {
 			return p, nil
 		}
 		p.Close()
 	}
+	ctx, stop := key.u.untilReplaced(ctx, key.addr, suspectEvery) // nothing has been sent, so there is nothing to wait for
+	defer stop()
 	x, err := respclient.DialExclusive(ctx, key.addr, key.u.connOptions(&key.as.credentials, key.proto))
 	if err != nil {
 		<-ps.taken
@@ -120,8 +125,16 @@ func (ps *connPool) closeIdle(age time.Duration) {
 	}
 }
 
-// do is Exclusive.Do until ctx ends.
+// do is Exclusive.Do until ctx ends or the node is replaced.
 func (p *dedicatedConn) do(ctx context.Context, req []byte, skip int32) ([]byte, error) {
+	ctx, stop := p.key.u.untilReplaced(ctx, p.Addr, respclient.ReplacedAfter)
+	defer stop()
+
+	return p.doBlocking(ctx, req, skip)
+}
+
+// doBlocking is do for a command whose silence says nothing about its node.
+func (p *dedicatedConn) doBlocking(ctx context.Context, req []byte, skip int32) ([]byte, error) {
 	stop := context.AfterFunc(ctx, func() { p.Close() })
 	reply, err := p.Do(req, int(skip), time.Time{})
 	p.broken = !stop() || err != nil
@@ -232,7 +245,9 @@ func (c *client) attempt(ctx context.Context, p *dedicatedConn, j *job, slot uin
 	if asking {
 		req, skip = append(resp.AppendCommandStrings(nil, "ASKING"), req...), skip+1
 	}
+	do := p.do
 	if j.kind == blocking {
+		do = p.doBlocking
 		var cancel context.CancelCauseFunc
 		ctx, cancel = c.block(p.key.u, slot)
 		defer cancel(nil)
@@ -242,7 +257,7 @@ func (c *client) attempt(ctx context.Context, p *dedicatedConn, j *job, slot uin
 			return context.Cause(ctx)
 		}
 	}
-	reply, err := p.do(ctx, req, skip)
+	reply, err := do(ctx, req, skip)
 	if err == nil {
 		j.r.pass(reply)
 	}
@@ -301,7 +316,7 @@ func (c *client) unwatch() {
 	if c.watch == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.p.ctx, c.p.o.Timeout)
+	ctx, cancel := context.WithTimeout(c.p.ctx, c.p.nodeWait)
 	defer cancel()
 	p := c.watch.dedicatedConn
 	if reply, err := p.do(ctx, resp.AppendCommandStrings(nil, "UNWATCH"), 0); err != nil || reply[0] != '+' {

@@ -54,7 +54,7 @@ func (c *client) pollDeletion(u *upstream, j *job, words []string) (p delprefix.
 	nodes := u.nodes()
 	err = errors.New("no node is known")
 	for _, i := range rand.Perm(len(nodes))[:min(len(nodes), pollTries)] {
-		ctx, cancel := context.WithTimeout(c.p.ctx, c.p.o.Timeout)
+		ctx, cancel := context.WithTimeout(c.p.ctx, c.p.nodeWait)
 		p, err = delprefix.Read(u.ask(ctx, j.r.account, nodes[i:i+1], args...)[0], nil)
 		cancel()
 		if reply, _ := errors.AsType[resp.ReplyError](err); reply.Code() != replycode.Unavailable {

@@ -33,14 +33,14 @@ func (p *Proxy) Drain(grace time.Duration) {
 	// A supervisor starts the next process only after this one, so nothing slow may follow the closing of the port.
 	answered := true
 	if !succeeded {
-		p.within(p.o.Timeout+quietFor, func(ctx context.Context) { answered = p.srv.EndStalled(ctx, 2*drainPoll) })
+		p.within(p.nodeWait+quietFor, func(ctx context.Context) { answered = p.srv.EndStalled(ctx, 2*drainPoll) })
 	}
 	p.within(min(partingFor, grace/2), p.srv.Part)
 	if !succeeded && p.srv.HasSuccessor() {
 		p.srv.StopAccepting()
 	}
 
-	p.within(p.o.Timeout+quietFor, func(ctx context.Context) { answered = p.srv.Drain(ctx) == nil && answered })
+	p.within(p.nodeWait+quietFor, func(ctx context.Context) { answered = p.srv.Drain(ctx) == nil && answered })
 	if !answered {
 		p.log.Warn("clients that did not read their replies were cut off")
 	}

@@ -142,7 +142,7 @@ func TestNodeAddedDrainedAndKilledUnderLoad(t *testing.T) {
 		t.Skip("waits for a failover")
 	}
 	nodes := startRing(t, 3)
-	p := startProxy(t, Options{}, nodes[0].Addr)
+	p := startProxy(t, Options{KeepAfterGap: true}, nodes[0].Addr)
 	c, listener, counts := dial(t, p.Addr()), dial(t, p.Addr()), make([]int, 100)
 	listener.want("SUBSCRIBE news; SSUBSCRIBE s0", "[subscribe news 1]; [ssubscribe s0 1]")
 	lost := map[int]bool{}

@@ -179,7 +179,7 @@ func (s *subscriber) serve(ctx context.Context, f *feed) error {
 
 	var members []msgfeed.Member
 	if proto == 3 {
-		if members, err = askForOwnFeed(x); err != nil {
+		if members, err = askForOwnFeed(x, !s.u.p.o.CountOwnOnly); err != nil {
 			return err
 		}
 	}
@@ -193,8 +193,13 @@ func (s *subscriber) serve(ctx context.Context, f *feed) error {
 }
 
 // askForOwnFeed returns the members, or nil from a node that ignores the wish or may not grant it.
-func askForOwnFeed(x *respclient.Exclusive) (members []msgfeed.Member, err error) {
-	req := resp.AppendCommandStrings(nil, "CLIENT", "CAPA", msgfeed.Open)
+func askForOwnFeed(x *respclient.Exclusive, tellsCounts bool) (members []msgfeed.Member, err error) {
+	words := []string{"CLIENT", "CAPA", msgfeed.Open}
+	if tellsCounts {
+		words = append(words, msgfeed.Weighed)
+	}
+
+	req := resp.AppendCommandStrings(nil, words...)
 	if _, err := x.Do(resp.AppendCommandStrings(req, "PING"), 0, time.Now().Add(minStall)); err != nil {
 		return nil, err
 	}
@@ -350,7 +355,7 @@ func (s *subscriber) othersCaughtUp(f *feed, needs map[*feed]uint64) (done bool)
 		later := other.turn > f.turn || (other.turn == f.turn && other.addr >= f.addr)
 
 		switch {
-		case later, other.fault != nil, other.silence(now) > s.u.p.o.Timeout:
+		case later, other.fault != nil, other.silence(now) > s.u.p.nodeWait:
 		case other.state < held:
 			done = done && other.retry
 		case needs[other] == 0:

@@ -52,7 +52,7 @@ func (u *upstream) flushOthers(j *job, owners []string) resp.Value {
 
 // peersOf returns the addresses of the living members that some nodes know. A node that does not answer names none.
 func (u *upstream) peersOf(nodes []string) (addrs []string) {
-	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.nodeWait)
 	defer cancel()
 
 	for _, reply := range u.ask(ctx, u.p.own, nodes, []byte("INFO"), []byte("peers")) {
@@ -73,11 +73,11 @@ func (u *upstream) peersOf(nodes []string) (addrs []string) {
 // flushAnswering sends a flush to those of some members that answer PING. In the socket of a silent one it
 // could wait until that has slots, and would then remove what was written after the client's OK.
 func (u *upstream) flushAnswering(j *job, members []string) []resp.Value {
-	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.nodeWait)
 	defer cancel()
 
 	// The client waits for a silent member, and should get its OK before a timeout of its own.
-	probe, endProbe := context.WithTimeout(ctx, u.p.o.Timeout/2)
+	probe, endProbe := context.WithTimeout(ctx, u.p.nodeWait/2)
 	defer endProbe()
 
 	replies := make([]resp.Value, len(members))
@@ -103,7 +103,7 @@ func (u *upstream) failureOfOwner(failures map[string]resp.Value) resp.Value {
 		return resp.Value{}
 	}
 
-	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.nodeWait)
 	defer cancel()
 	if err := u.refresh(ctx, 0); err != nil {
 		return errorValue(unavailable(err))

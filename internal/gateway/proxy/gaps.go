@@ -44,9 +44,9 @@ func (s *subscriber) reportGap(now time.Time) {
 	// Redis moves a node's shard channels one slot after the other.
 	if g.reason != "" && now.Sub(g.logged) >= checkEvery {
 		g.logged = now
-		outcome := "they stay connected; with on-message-gap: close they would know"
-		if s.u.p.o.CloseAfterGap {
-			outcome = "they are closed once the subscriptions stand again"
+		outcome := "they are closed once the subscriptions stand again"
+		if s.u.p.o.KeepAfterGap {
+			outcome = "they stay connected; with on-message-gap: close they would know"
 		}
 		s.u.p.log.Warn("subscribers may have missed messages; "+outcome, "why", g.reason, "topics", len(g.since))
 	}
@@ -64,7 +64,7 @@ func (s *subscriber) endGap(round uint64) {
 		}
 
 		delete(s.gap.since, t)
-		if s.u.p.o.CloseAfterGap {
+		if !s.u.p.o.KeepAfterGap {
 			s.u.p.srv.CloseSubscribers(t.kind, t.name)
 		}
 	}

@@ -24,6 +24,9 @@ import (
 // patience is for what never happens, not for what a busy machine delays.
 const patience = 30 * time.Second
 
+// unstated, as a Timeout, gives a proxy the default of the product instead of that of its harness.
+const unstated = -1
+
 var quiet = slog.New(slog.DiscardHandler)
 
 func scaled(usual, long int) int {
@@ -63,6 +66,7 @@ func transports(t *testing.T, test func(*testing.T, Options)) {
 func startProxy(t testing.TB, o Options, upstream ...string) *Proxy {
 	t.Helper()
 	o.Addr, o.Timeout, o.Upstream.Addrs = cmp.Or(o.Addr, "127.0.0.1:0"), cmp.Or(o.Timeout, patience), upstream
+	o.Timeout = max(o.Timeout, 0) // see unstated
 	o.Server.Logger, o.Server.Loops = cmp.Or(o.Server.Logger, quiet), cmp.Or(o.Server.Loops, 1)
 	p, err := Start(o)
 	check(t, err)

@@ -20,14 +20,14 @@ import (
 // census returns the fields of INFO of each node that answers. It asks them at most once.
 type census func() []map[string]string
 
-// census gives a node a quarter of the timeout: clients send INFO when they connect, and should not
+// census gives a node a quarter of nodeWait: clients send INFO when they connect, and should not
 // wait for one that is silent.
 func (u *upstream) census(ctx context.Context, as *account) census {
 	return sync.OnceValue(func() (nodes []map[string]string) {
 		if sh := u.shape.Load(); sh == nil || sh.fragile {
 			return nil
 		}
-		ctx, cancel := context.WithTimeout(ctx, u.p.o.Timeout/4)
+		ctx, cancel := context.WithTimeout(ctx, u.p.nodeWait/4)
 		defer cancel()
 		for _, v := range slices.DeleteFunc(u.ask(ctx, as, u.nodes(), []byte("INFO")), isError) {
 			nodes = append(nodes, infoFields(v.Str))

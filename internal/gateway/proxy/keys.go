@@ -15,7 +15,7 @@ import (
 // A node's KEYS has all keys of the slots that it serves. But a slot that changes hands meanwhile may be in no node's
 // reply. So the proxy asks before and after which slots each serves, and repeats KEYS until every slot had a steady owner once.
 
-// relistFor is for how long it does so, as a multiple of the timeout.
+// relistFor is for how long it does so, as a multiple of Proxy.nodeWait.
 const relistFor = 10
 
 const errKeysMove = "TRYAGAIN keys are moving between nodes, and cannot all be listed yet; repeat the command"
@@ -53,11 +53,11 @@ func (l *listing) dropRepeated() {
 // keys is KEYS over ring-cache, and DBSIZE over an unsharded cluster.
 func (u *upstream) keys(ctx context.Context, j *job) resp.Value {
 	var all listing
-	began := time.Now()
 	failure, done := u.listKeys(ctx, j, &all)
+	began := time.Now()
 
 	for !done {
-		if time.Since(began) > relistFor*u.p.o.Timeout || !await.Sleep(u.p.ctx, scanPause+time.Since(began)/4) {
+		if time.Since(began) > relistFor*u.p.nodeWait || !await.Sleep(u.p.ctx, scanPause+time.Since(began)/4) {
 			return errorValue(errKeysMove)
 		}
 
@@ -87,7 +87,7 @@ func (u *upstream) listKeys(ctx context.Context, j *job, all *listing) (failure 
 	asked := u.nodes()
 	before := servedBy(ctx, asked)
 	deadline, _ := ctx.Deadline()
-	if silent := slices.IndexFunc(before, isUnavailable); silent >= 0 && time.Until(deadline) < u.p.o.Timeout/2 {
+	if silent := slices.IndexFunc(before, isUnavailable); silent >= 0 && time.Until(deadline) < u.p.nodeWait/2 {
 		return before[silent], true // too little time is left for another node to take its place
 	}
 

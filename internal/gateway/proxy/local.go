@@ -118,7 +118,7 @@ func (u *upstream) keyspaceEvents(ctx context.Context, j *job) map[string]param 
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, u.p.o.Timeout/4) // as in census
+	ctx, cancel := context.WithTimeout(ctx, u.p.nodeWait/4) // as in census
 	defer cancel()
 
 	var letters []string

@@ -83,7 +83,7 @@ func wantSequence(t *testing.T, channel string, got []string, prefix string, n i
 	t.Helper()
 	for i, message := range got {
 		if message != prefix+strconv.Itoa(i) {
-			t.Errorf("%s: message %d is %s", channel, i, message)
+			t.Errorf("%s: message %d is %s, among %v", channel, i, message, got[i:min(i+8, len(got))])
 			return
 		}
 	}
@@ -100,7 +100,7 @@ func TestPlannedChangesLostMessages(t *testing.T) {
 		t.Run(far, func(t *testing.T) {
 			t.Parallel()
 			withSite(t, nil, func(t *testing.T, s *site) {
-				p := s.proxy("listening", Options{CloseAfterGap: true})
+				p := s.proxy("listening", Options{})
 				s.Net.Distance("listening", far, 60*time.Millisecond)
 				l := listen(s.dial(p.Addr()), "SUBSCRIBE plain; SUBSCRIBE same; SUBSCRIBE keyless; PSUBSCRIBE script*; PSUBSCRIBE __keyevent*;"+numbered("SSUBSCRIBE shard%d;", 4))
 
@@ -181,8 +181,8 @@ func TestLostMessagesWereHiddenFromSubscribers(t *testing.T) {
 				t.Parallel()
 				withSite(t, withoutOwnFeeds, func(t *testing.T, s *site) {
 					var log sharedLog
-					staying := s.proxy("staying", log.into(Options{Upstream: as}))
-					closing := s.proxy("closing", Options{Upstream: as, CloseAfterGap: true})
+					staying := s.proxy("staying", log.into(Options{Upstream: as, KeepAfterGap: true}))
+					closing := s.proxy("closing", Options{Upstream: as})
 					stays := listen(s.dial(staying.Addr()), "SUBSCRIBE news")
 					goes := listen(s.dial(closing.Addr()), "HELLO 3; PSUBSCRIBE n*")
 					other := s.dial(closing.Addr())
@@ -212,7 +212,7 @@ func TestLostMessagesWereHiddenFromSubscribers(t *testing.T) {
 
 func TestSubscribersAreClosedOnlyOnceTheyCanHearAgain(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{CloseAfterGap: true})
+		p := s.proxy("proxy", Options{})
 		l := listen(s.dial(p.Addr()), "SUBSCRIBE news")
 		cutOff := func(cut bool) {
 			for _, name := range []string{"a", "b", "c"} {
@@ -234,7 +234,7 @@ func TestSubscribersAreClosedOnlyOnceTheyCanHearAgain(t *testing.T) {
 
 func TestNodeOutOfTheProxysReachIsHeardThroughAnother(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{})
+		p := s.proxy("proxy", Options{KeepAfterGap: true})
 		l := listen(s.dial(p.Addr()), "SUBSCRIBE news")
 		atA := s.dial("a:7001")
 
@@ -256,7 +256,7 @@ func TestNodeOutOfTheProxysReachIsHeardThroughAnother(t *testing.T) {
 
 func TestSilentNodeDoesNotStallSubscribe(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{})
+		p := s.proxy("proxy", Options{KeepAfterGap: true})
 		c := s.dial(p.Addr())
 		c.do("SUBSCRIBE first")
 
@@ -285,7 +285,7 @@ func TestNewNodeThatIsFoundTooLateIsAGap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withSite(t, nil, func(t *testing.T, s *site) {
-				p := s.proxy("proxy", Options{CloseAfterGap: true})
+				p := s.proxy("proxy", Options{})
 				l := listen(s.dial(p.Addr()), "SUBSCRIBE news")
 
 				d := s.Open("d", nil, "a:7001")

@@ -16,7 +16,7 @@ import (
 func (p *Proxy) openNear() (err error) {
 	u := &p.o.Upstream
 	o := respclient.Options{Dialer: u.Dialer, Username: u.Username, Password: u.Password}
-	if p.nearRouter, err = respclient.NewRouter(respclient.RouterOptions{Seeds: u.Addrs, Timeout: p.o.Timeout, RefreshEvery: refreshEvery, OwnersOnly: true, Conn: o}); err == nil {
+	if p.nearRouter, err = respclient.NewRouter(respclient.RouterOptions{Seeds: u.Addrs, Timeout: p.nodeWait, RefreshEvery: refreshEvery, Conn: o}); err == nil {
 		p.nearRouter.RefreshSoon()
 		p.near = nearcache.New(nearcache.Options{Router: p.nearRouter, Link: o, Bytes: p.o.NearBytes, Log: p.log})
 	}

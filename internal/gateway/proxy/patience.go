@@ -14,20 +14,20 @@ import (
 // The time of KEYS, of a flush and of a script that lists keys grows with the keys, and applications need them to clear a cache.
 // So they may outlast the timeout, on connections where they hold up no other kind of command.
 
-// longestListing bounds them, as a multiple of the timeout.
+// longestListing bounds them, as a multiple of Proxy.nodeWait.
 const longestListing = 60
 
 // askPatiently sends such a command. It goes on after ctx has ended, for as long as all nodes answer PING.
 func (u *upstream) askPatiently(ctx context.Context, j *job, nodes []string) []resp.Value {
-	timeout := u.p.o.Timeout
-	patience, stop := context.WithTimeout(u.p.ctx, longestListing*timeout)
+	pause := u.p.nodeWait / 2
+	patience, stop := context.WithTimeout(u.p.ctx, longestListing*u.p.nodeWait)
 
 	var watch sync.WaitGroup
 	var silence resp.Value
 	watch.Go(func() { // ends with patience
 		defer stop()
 
-		for deadline, _ := ctx.Deadline(); await.Sleep(patience, timeout/2); deadline = time.Now().Add(timeout + timeout/2) {
+		for deadline, _ := ctx.Deadline(); await.Sleep(patience, pause); deadline = time.Now().Add(pause + u.p.o.Timeout) {
 			ping, cancel := context.WithDeadline(patience, deadline)
 			pongs := u.ask(ping, j.r.account, nodes, []byte("PING"))
 			cancel()

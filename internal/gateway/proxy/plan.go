@@ -93,10 +93,15 @@ func (c *client) observe(cmd *Command, k kind) {
 func (c *client) runPlan(jobs []job) int {
 	as, proto := jobs[0].r.account, jobs[0].r.proto
 	var batch []Command
+	stores := false
 	for _, j := range jobs[:min(len(jobs), maxBatch)] {
 		if j.r == nil || j.kind == local || j.r.account != as || j.r.proto != proto || j.kind == blocking || j.kind == purging {
 			break
 		}
+		if stores && j.publishes() { // a write has reached both sides only when Run returns
+			break
+		}
+		stores = stores || mayStore(j.Spec)
 		batch = append(batch, j.Command)
 	}
 	c.awaitInFlight()
@@ -134,7 +139,7 @@ func (c *client) do(u *upstream, cmds []Command, as *account, proto int) []resp.
 	}
 	// RING WINDOW waits for all members, and would hold up a shared connection. CONFIG GET is meant for a node.
 	if id := cmds[0].Spec.ID; id == command.RingWindow || id == command.ConfigGet || id == command.Info {
-		ctx, cancel := context.WithTimeout(c.p.ctx, c.p.o.Timeout)
+		ctx, cancel := context.WithTimeout(c.p.ctx, c.p.nodeWait)
 		defer cancel()
 		if id == command.Info {
 			return []resp.Value{u.keyspace(ctx)}

@@ -41,24 +41,22 @@ type Options struct {
 	// Old and Plan are set together, while the data moves from Old to Upstream.
 	Old  *Upstream
 	Plan Plan
-	// Timeout is the deadline of a command, from its arrival. Default 1 s.
+	// Timeout is the deadline of a command, from its arrival. CommandTimeout has the default.
 	Timeout time.Duration
 	// MissOnFailure makes MGET answer null for keys whose node fails.
 	MissOnFailure bool
-	// WaitForHungNodes lets every command wait for its Timeout, even if its node is known to hang.
-	WaitForHungNodes bool
-	// FailHungSooner takes a node for hung after two timeouts, if those are shorter than longestPause.
-	FailHungSooner bool
+	// FailFast says from when on the commands for a silent node fail without a wait.
+	FailFast FailFast
 	// ReplicaReads lets a replica answer reads while their owner is silent.
 	ReplicaReads bool
-	// CurrentReplicas leaves a read to a slow owner if its replica was behind before the silence.
-	CurrentReplicas bool
+	// LaggingReplicas lets it answer for a slow owner even if it was behind before the silence.
+	LaggingReplicas bool
 	// Split says which transactions across slots run slot by slot. Default SplitWrites.
 	Split Splitting
-	// CloseAfterGap closes the subscribers that may have missed a message.
-	CloseAfterGap bool
-	// CountForAll makes PUBSUB answer for the subscribers of all proxies.
-	CountForAll bool
+	// KeepAfterGap leaves the subscribers connected that may have missed a message.
+	KeepAfterGap bool
+	// CountOwnOnly makes PUBSUB answer for this proxy alone, which then counts as one subscriber at other proxies.
+	CountOwnOnly bool
 	// ClosePortFirst makes Drain refuse new connections at once, because clients have other addresses.
 	ClosePortFirst bool
 	// MaxDedicated bounds the connections that clients have to themselves, and likewise the clients
@@ -97,6 +95,8 @@ type Proxy struct {
 	srv     *server.Server
 	loops   []*loopState
 	sides   []*upstream // by Side
+
+	nodeWait time.Duration // see timeouts.go
 
 	near       *nearcache.Cache // nil without Options.NearBytes
 	nearRouter *respclient.Router
@@ -147,10 +147,12 @@ type loopState struct {
 // error: the proxy is not ready until it does.
 func Start(o Options) (_ *Proxy, err error) {
 	s := &o.Server
-	o.Timeout, o.MaxDedicated = cmp.Or(o.Timeout, time.Second), cmp.Or(o.MaxDedicated, 1024)
+	nodeWait := o.nodeWait()
+	o.Timeout = o.CommandTimeout()
+	o.MaxDedicated = cmp.Or(o.MaxDedicated, 1024)
 	s.Loops = cmp.Or(s.Loops, min(runtime.GOMAXPROCS(0), runtime.NumCPU(), server.MaxLoops))
 	s.WriteTimeout = cmp.Or(s.WriteTimeout, writeTimeout)
-	p := &Proxy{started: time.Now()}
+	p := &Proxy{started: time.Now(), nodeWait: nodeWait}
 	p.protect.open()
 	p.large.seed = maphash.MakeSeed()
 	p.lastUse.Store(&use{at: p.started})
@@ -171,7 +173,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.miss.Store(o.MissOnFailure)
 	p.splitMode.Store(cmp.Or(o.Split, SplitWrites))
 	if o.ReplicaReads {
-		p.replicas = &replicaReads{onlyCurrent: o.CurrentReplicas}
+		p.replicas = &replicaReads{onlyCurrent: !o.LaggingReplicas}
 	}
 	p.params = p.newParams()
 	if o.Plan != nil {

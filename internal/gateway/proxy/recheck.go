@@ -99,7 +99,7 @@ func (a *account) setCanary(x *respclient.Exclusive) {
 
 func (p *Proxy) userIsGone(a *account) bool {
 	if x := a.canary.Load(); x != nil {
-		if _, err := x.Ask(p.o.Timeout, "PING"); err == nil { // NOPERM is an answer too
+		if _, err := x.Ask(p.nodeWait, "PING"); err == nil { // NOPERM is an answer too
 			return false
 		}
 	}
@@ -120,7 +120,7 @@ func (p *Proxy) refusedTopics(a *account, topics []topic) (refused []topic) {
 	defer x.Close()
 	// Rules are checked when a command is queued, and PUBLISH counts no receiver for that.
 	if !a.noMulti {
-		reply, err := x.Ask(p.o.Timeout, "MULTI")
+		reply, err := x.Ask(p.nodeWait, "MULTI")
 		a.noMulti = err == nil && reply[0] == '-'
 	}
 	for batch := range slices.Chunk(topics, recheckBatch) {
@@ -128,7 +128,7 @@ func (p *Proxy) refusedTopics(a *account, topics []topic) (refused []topic) {
 		for _, t := range batch {
 			req = resp.AppendCommandStrings(req, command.ByID(t.kind).Name, t.name)
 		}
-		_ = x.SetDeadline(time.Now().Add(p.o.Timeout)) // the reads meet any error too
+		_ = x.SetDeadline(time.Now().Add(p.nodeWait)) // the reads meet any error too
 		_, _ = x.Write(req)
 		for _, t := range batch {
 			reply, err := nextReply(x)

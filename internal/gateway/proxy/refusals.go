@@ -29,7 +29,7 @@ func (s *subscriber) noteAnswers(f *feed, asked []topic, a *answers) {
 	for _, t := range a.confirmed {
 		if _, wasRefused := f.refused[t]; wasRefused {
 			delete(f.refused, t)
-			f.recount[t] = s.u.p.o.CountForAll
+			f.recount[t] = !s.u.p.o.CountOwnOnly
 		}
 	}
 	if a.refusal == "" {
@@ -68,7 +68,7 @@ func (s *subscriber) noteRefused(f *feed, t topic, refusal string) {
 
 	// Other gaps end by themselves. This one may not, so the subscribers go now, and get the error when they come back.
 	s.noteGap(t, f.addr+" has refused a subscription")
-	if s.u.p.o.CloseAfterGap {
+	if !s.u.p.o.KeepAfterGap {
 		s.u.p.srv.CloseSubscribers(t.kind, t.name)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func TestSlowNodeClosedSubscribersThatHadMissedNothing(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{CloseAfterGap: true})
+		p := s.proxy("proxy", Options{})
 		s.dial(p.Addr()).do("SUBSCRIBE first")
 
 		_, others := publishingNode(p)
@@ -29,7 +29,7 @@ func TestSlowNodeClosedSubscribersThatHadMissedNothing(t *testing.T) {
 
 func TestSubscribeWaitsForASilentNodeOnlyUntilThatIsGivenUp(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{CloseAfterGap: true})
+		p := s.proxy("proxy", Options{})
 		leaving := s.dial(p.Addr())
 		leaving.do("SUBSCRIBE first")
 
@@ -98,8 +98,8 @@ func TestRefusedSubscriptionWasConfirmedAndDeaf(t *testing.T) {
 
 func TestSubscriptionThatANewNodeRefusesIsAGap(t *testing.T) {
 	withSite(t, withChannels("&*"), func(t *testing.T, s *site) {
-		staying := s.proxy("staying", Options{Upstream: limitedUser})
-		closing := s.proxy("closing", Options{Upstream: limitedUser, CloseAfterGap: true})
+		staying := s.proxy("staying", Options{Upstream: limitedUser, KeepAfterGap: true})
+		closing := s.proxy("closing", Options{Upstream: limitedUser})
 		stays := listen(s.dial(staying.Addr()), "SUBSCRIBE news")
 		goes := listen(s.dial(closing.Addr()), "SUBSCRIBE news")
 

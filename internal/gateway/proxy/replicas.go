@@ -30,7 +30,7 @@ type replicaReads struct {
 	written  [allCell + 1]writeCell
 	answered atomic.Int64
 
-	onlyCurrent bool // see Options.CurrentReplicas
+	onlyCurrent bool // see Options.LaggingReplicas
 }
 
 // writeCell is what is known of the writes to some keys. Its times count from Proxy.started; 0: never.

@@ -18,7 +18,7 @@ const (
 
 // withReplicaReads adds the keys {$a}0 to {$a}9, with the value old.
 func withReplicaReads(t *testing.T, loops int, test func(*freezer)) {
-	withReplicas(t, 1, Options{ReplicaReads: true, Server: server.Options{Loops: loops}}, func(f *freezer) {
+	withReplicas(t, 1, Options{ReplicaReads: true, LaggingReplicas: true, FailFast: FailAfterPause, Server: server.Options{Loops: loops}}, func(f *freezer) {
 		f.want("MSET"+numbered(" {$a}%d old", 10), "OK")
 		<-time.After(untilCopied)
 		test(f)
@@ -77,7 +77,7 @@ func TestReadsWithoutAReplicaOccupiedAllWorkers(t *testing.T) {
 }
 
 func TestReadsWithoutAReplicaWaitWithoutFailFast(t *testing.T) {
-	withReplicas(t, 1, Options{ReplicaReads: true, WaitForHungNodes: true}, func(f *freezer) {
+	withReplicas(t, 1, Options{ReplicaReads: true}, func(f *freezer) {
 		<-time.After(untilCopied)
 		f.sim.Net.Pause("a", true)
 		for range 2 {
@@ -148,7 +148,7 @@ func TestReplicaDoesNotUndoAConfirmedWrite(t *testing.T) {
 
 // withLaggingReplica deletes {$a}0 at its owner, whose replica does not hear of that.
 func withLaggingReplica(t *testing.T, onlyCurrent bool, test func(*freezer)) {
-	withReplicas(t, 1, Options{ReplicaReads: true, CurrentReplicas: onlyCurrent}, func(f *freezer) {
+	withReplicas(t, 1, Options{ReplicaReads: true, FailFast: FailAfterPause, LaggingReplicas: !onlyCurrent}, func(f *freezer) {
 		f.want("SET {$a}0 old", "OK")
 		<-time.After(untilCopied)
 
@@ -183,7 +183,7 @@ func TestReplicaThatWasBehindDoesNotAnswerAfterATimeout(t *testing.T) {
 // atEachMoment runs a test at several moments between two heartbeats.
 func atEachMoment(t *testing.T, test func(*freezer)) {
 	for moment := 10 * time.Millisecond; moment < time.Second; moment += 140 * time.Millisecond {
-		withReplicas(t, 1, Options{ReplicaReads: true, CurrentReplicas: true}, func(f *freezer) {
+		withReplicas(t, 1, Options{ReplicaReads: true, FailFast: FailAfterPause}, func(f *freezer) {
 			f.want("SET {$a}0 old", "OK")
 			<-time.After(untilCopied + moment)
 

@@ -126,7 +126,7 @@ func (c *client) shares(sh *shape, cmd *command.Command, k kind) bool {
 // could overtake the client's earlier ones.
 func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	sh := u.shape.Load()
-	if !c.shares(sh, cmd.Spec, k) || (mayTakeSteps[cmd.Spec.ID] && c.takesSteps(r, u, sh, cmd)) {
+	if !c.shares(sh, cmd.Spec, k) || c.wouldOvertake(sh, cmd) || (mayTakeSteps[cmd.Spec.ID] && c.takesSteps(r, u, sh, cmd)) {
 		return false
 	}
 	pipe := r.account.pipeline(c.loop, u, sh, r.proto)
@@ -151,7 +151,13 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	}
 	c.pipe = pipe
 	r.call.Sender = c.id
+	if c.leaving {
+		r.call.Deadline -= c.p.extraWait()
+	}
 	c.inFlight++
+	if mayStore(cmd.Spec) {
+		c.storing++
+	}
 	if !cmd.Spec.Flags.Has(command.ReadOnly) {
 		c.writing++
 		r.beginWrite(cmd)
@@ -196,8 +202,8 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		// Redis answers TRYAGAIN for as long as the keys of a moving slot are on two nodes. A read of
 		// several keys need not wait for that: Receive splits it.
 		call.Impatient = k == splittable && call.Read && len(cmd.Args) > 2 && sh.cluster && !sh.native
-		if id := cmd.Spec.ID; id == command.Publish || id == command.SPublish {
-			r.heard = int32(u.subs.uncounted(cmd.Args[1], id == command.SPublish))
+		if id := cmd.Spec.ID; isMessage(id) {
+			r.heard = int32(u.subs.uncounted(cmd.Args[1], id == command.SPublish, call.Slot))
 		}
 		pipe.Submit(call)
 	}
@@ -249,8 +255,12 @@ func (r *request) complete() {
 	if r.expected > 0 {
 		c.largeInFlight--
 	}
+	stored := mayStore(r.cmd)
+	if stored {
+		c.storing--
+	}
 	c.inFlight--
-	if c.inFlight == 0 && c.running {
+	if c.running && ((c.inFlight == 0) || (stored && (c.storing == 0))) {
 		c.drained.Signal()
 	}
 	r.finish(c.loop.Now())

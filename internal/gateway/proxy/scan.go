@@ -60,11 +60,11 @@ func (u *upstream) scan(ctx context.Context, j *job) resp.Value {
 }
 
 // scanOneSlot is scanSlots for an unsharded cluster. There an empty page would look like an empty cache to a careless
-// client, so it waits for the new primary, for half of the timeout.
+// client, so it waits for the new primary, for as long as that leaves time to answer.
 func (u *upstream) scanOneSlot(ctx context.Context, j job, cursor uint64) resp.Value {
 	for began := time.Now(); ; {
 		reply, moving := u.scanSlots(ctx, j, cursor)
-		if !moving || (time.Since(began) > u.p.o.Timeout/2) {
+		if !moving || (time.Since(began) > u.p.o.Timeout-u.p.nodeWait/2) {
 			return reply
 		}
 

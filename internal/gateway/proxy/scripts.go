@@ -221,7 +221,7 @@ func (u *upstream) learnSharing(nodes []string) {
 }
 
 func (u *upstream) askAsProxy(nodes []string, args ...[]byte) []resp.Value {
-	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.nodeWait)
 	defer cancel()
 
 	return u.ask(ctx, u.p.own, nodes, args...)

@@ -24,10 +24,10 @@ func TestCallsOutlastAPauseButASilentNodeBlocksNoWorker(t *testing.T) {
 		options   Options
 		tolerated time.Duration
 	}{
-		"defaults":      {Options{}, 3 * time.Second},
-		"short timeout": {Options{Timeout: 300 * time.Millisecond}, 3 * time.Second},
-		"long timeout":  {Options{Timeout: 5 * time.Second}, 5 * time.Second},
-		"fail-fast on":  {Options{FailHungSooner: true}, 2 * time.Second},
+		"auto":          {Options{FailFast: FailAfterPause}, 3 * time.Second},
+		"short timeout": {Options{FailFast: FailAfterPause, Timeout: 300 * time.Millisecond}, 3 * time.Second},
+		"long timeout":  {Options{FailFast: FailAfterPause, Timeout: 5 * time.Second}, 5 * time.Second},
+		"fail-fast on":  {Options{FailFast: FailAfterTimeouts}, 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFreezer(t, c.options, func(f *freezer) {
@@ -53,7 +53,7 @@ func TestCallsOutlastAPauseButASilentNodeBlocksNoWorker(t *testing.T) {
 }
 
 func TestUnreachableMachineBlockedWorkersAgain(t *testing.T) {
-	withFreezer(t, Options{}, func(f *freezer) {
+	withFreezer(t, Options{FailFast: FailAfterPause}, func(f *freezer) {
 		f.freeze("GET $a")
 		f.noRoute.Store(true)
 		<-time.After(2 * time.Second)

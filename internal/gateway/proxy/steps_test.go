@@ -36,7 +36,7 @@ func TestLargeDeleteOfOneSlotStaysOneCommand(t *testing.T) {
 
 func TestFailedBatchOfADeleteIsAnErrorAndTheOthersRun(t *testing.T) {
 	withSite(t, nil, func(t *testing.T, s *site) {
-		p := s.proxy("proxy", Options{WaitForHungNodes: true})
+		p := s.proxy("proxy", Options{})
 		c := s.dial(p.Addr())
 		last := keyAt(p, "b")
 		c.want("SET "+last+" v", "OK")

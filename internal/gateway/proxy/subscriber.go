@@ -35,8 +35,8 @@ type topic struct {
 type subscriber struct {
 	u        *upstream
 	wake     await.Signal
-	progress await.Broadcast          // a feed has changed
-	carriers atomic.Pointer[[]string] // the addresses at which ordinary channels are subscribed to
+	progress await.Broadcast // a feed has changed
+	carriers atomic.Pointer[carriers]
 	gaps     atomic.Int64
 
 	// The server calls in under a lock of its own, which a round takes too. So this part has another.
@@ -63,6 +63,10 @@ type subscriber struct {
 	refusalLogged time.Time
 }
 
+// carriers has the addresses at which ordinary channels are subscribed to. One has true if PUBLISH there counts
+// each subscriber of this proxy. It is immutable.
+type carriers map[string]bool
+
 // confirmation waits until the nodes have executed what a round has sent them.
 type confirmation struct {
 	round  uint64
@@ -78,7 +82,7 @@ func newSubscriber(u *upstream) *subscriber {
 	s.counts = map[topic]int{}
 	s.inbox.changes = map[topic]bool{}
 	s.inbox.counts = map[topic]int{}
-	s.carriers.Store(new([]string))
+	s.carriers.Store(new(carriers))
 	return s
 }
 
@@ -110,7 +114,7 @@ func (h handler) Subscribed(kind command.ID, names []string) (refusal string) {
 // Unsubscribed waits until the upstream no longer counts what has ended.
 func (h handler) Unsubscribed() {
 	for _, u := range h.sides {
-		u.subs.awaitRound(h.o.Timeout)
+		u.subs.awaitRound(h.nodeWait)
 	}
 }
 
@@ -129,11 +133,11 @@ func (s *subscriber) awaitRound(limit time.Duration) {
 
 // patience is how long a new subscription may wait for a node.
 func (s *subscriber) patience() time.Duration {
-	if s.u.p.o.CloseAfterGap {
-		return max(s.u.p.o.Timeout, untilGivenUp)
+	if !s.u.p.o.KeepAfterGap {
+		return max(s.u.p.nodeWait, untilGivenUp)
 	}
 
-	return s.u.p.o.Timeout
+	return s.u.p.nodeWait
 }
 
 // MaySubscribe tries a subscription as the client's own user, if it has one upstream: the shared
@@ -148,7 +152,7 @@ func (h handler) MaySubscribe(s *server.Session, args [][]byte) (refusal string)
 		return unavailable(err)
 	}
 	defer x.Close()
-	switch reply, err := x.Do(resp.AppendCommand(nil, args...), 0, time.Now().Add(h.o.Timeout)); {
+	switch reply, err := x.Do(resp.AppendCommand(nil, args...), 0, time.Now().Add(h.nodeWait)); {
 	case err != nil:
 		return unavailable(err)
 	case reply[0] == '-' && !bytes.HasPrefix(reply, []byte("-MOVED")): // permissions are checked first
@@ -157,11 +161,16 @@ func (h handler) MaySubscribe(s *server.Session, args [][]byte) (refusal string)
 	return ""
 }
 
-// uncounted returns what the upstream's count of a message's receivers lacks: it sees this proxy's
-// subscribers as one, or not at all.
-func (s *subscriber) uncounted(channel []byte, shard bool) int {
+// uncounted returns what the count of a message's receivers lacks at the owner of a slot. Unless that is told the
+// numbers, it sees this proxy's subscribers as one, or not at all.
+func (s *subscriber) uncounted(channel []byte, shard bool, slot uint16) int {
+	countsEach, carries := (*s.carriers.Load())[s.u.owner(slot)]
+	if countsEach {
+		return 0
+	}
+
 	subscriptions, names := s.u.p.srv.Subscribers(channel, shard)
-	if shard || slices.Contains(*s.carriers.Load(), s.u.owner(0)) {
+	if shard || carries {
 		return subscriptions - names
 	}
 	return subscriptions
@@ -364,17 +373,17 @@ func (f *feed) owes(round uint64) bool {
 	return slices.ContainsFunc(f.pings, func(p ping) bool { return p.changes && p.round <= round })
 }
 
-// waitsFor gives a node a quarter of the timeout, unless the messages depend on it: any node is asked, and
+// waitsFor gives a node a quarter of nodeWait, unless the messages depend on it: any node is asked, and
 // one that is silent should not stall every SUBSCRIBE.
 //
 // A subscription that a node takes late is a gap. Where that closes the client, which would only subscribe late again, it waits
 // until the node has it or is given up.
 func (s *subscriber) waitsFor(f *feed, c confirmation, now time.Time) bool {
-	if s.u.p.o.CloseAfterGap && len(c.topics) > 0 {
+	if !s.u.p.o.KeepAfterGap && len(c.topics) > 0 {
 		return now.Sub(c.began) < s.patience()-resubscribeEvery // the round must come before the client's wait is over
 	}
 
-	timeout := s.u.p.o.Timeout
+	timeout := s.u.p.nodeWait
 	vital := c.vital[f.addr] || len(s.coverage.own) == 0
 
 	return now.Sub(c.began) < timeout && (vital || f.silence(now) < timeout/4)

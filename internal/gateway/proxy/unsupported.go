@@ -63,7 +63,7 @@ func (p *Proxy) tellANode(words ...string) (reply resp.Value) {
 	nodes := slices.DeleteFunc(slices.Clone(u.nodes()), func(addr string) bool { return u.breakers.find(addr) != nil })
 	reply = errorValue(unavailable(errHung))
 	for one := range slices.Chunk(nodes[:min(len(nodes), attempts)], 1) {
-		ctx, cancel := context.WithTimeout(p.ctx, p.o.Timeout)
+		ctx, cancel := context.WithTimeout(p.ctx, p.nodeWait)
 		reply = u.ask(ctx, p.own, one, args...)[0]
 		cancel()
 

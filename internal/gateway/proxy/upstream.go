@@ -87,7 +87,7 @@ func newUpstream(p *Proxy, side Side, o Upstream) (u *upstream, err error) {
 	u.subs = newSubscriber(u)
 	u.breakers.u = u
 	u.version.Store("")
-	u.router, err = respclient.NewRouter(respclient.RouterOptions{Seeds: o.Addrs, Timeout: p.o.Timeout, RefreshEvery: -1, OwnersOnly: true,
+	u.router, err = respclient.NewRouter(respclient.RouterOptions{Seeds: o.Addrs, Timeout: p.nodeWait, RefreshEvery: -1,
 		Conn: respclient.Options{Dialer: o.Dialer, Username: o.Username, Password: o.Password}})
 	return u, err
 }
@@ -95,7 +95,7 @@ func newUpstream(p *Proxy, side Side, o Upstream) (u *upstream, err error) {
 // connOptions are those of a user's connections; nil stands for the proxy's own user.
 func (u *upstream) connOptions(as *credentials, proto int) respclient.Options {
 	o := respclient.Options{Dialer: u.o.Dialer, Username: u.o.Username, Password: u.o.Password, Proto: proto,
-		DialTimeout: max(u.p.o.Timeout, respclient.DefaultDialTimeout), StallAfter: max(2*u.p.o.Timeout, minStall), MaxReply: u.p.o.Server.OutputLimit}
+		DialTimeout: max(u.p.nodeWait, respclient.DefaultDialTimeout), StallAfter: u.p.stallAfter(), MaxReply: u.p.o.Server.OutputLimit}
 	if ledger := u.p.o.Server.Ledger; ledger != nil {
 		o.BeforeGrowth = func(bytes int) { ledger.Expect(int64(bytes)) }
 	}
@@ -342,9 +342,6 @@ func (u *upstream) interview(x *respclient.Exclusive, sh *shape) (err error) {
 			u.p.log.Warn("cannot learn the nodes' max-value, so a memcached set that is too large leaves the previous value; "+
 				"allow ring|window for the proxy's user, or give the proxy the same max-value", "err", status.Err())
 		}
-	}
-	if sh.native && sh.cluster && u.side == New && !u.p.o.ReplicaReads {
-		ask("CLIENT", "CAPA", replycode.CapaOwnerOnly+u.p.o.Addr) // this connection stays, also while no client is there
 	}
 	u.sharesScripts.Store(sharesScripts(fields))
 	sh.allowsAll = sh.native && u.o.Username == "" && allowsAll(ask("ACL", "GETUSER", "default"))

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -17,6 +18,9 @@ import (
 
 // freshTable is how old the list of nodes may be for a read. A new node sends no redirect.
 const freshTable = 250 * time.Millisecond
+
+// askAgainAfter is the pause before a question is repeated that a node has failed to answer.
+const askAgainAfter = 20 * time.Millisecond
 
 // ask sends a command to some nodes at once. A failure becomes an error reply.
 func (u *upstream) ask(ctx context.Context, as *account, nodes []string, args ...[]byte) []resp.Value {
@@ -37,20 +41,16 @@ func (u *upstream) askOn(ctx context.Context, peers *respclient.Peers, nodes []s
 			replies[i] = errorValue(unavailable(err))
 			continue
 		}
-		wg.Go(func() { // ends with ctx
-			var err error
-			if replies[i], err = peers.Do(ctx, addr, req); err != nil {
-				replies[i] = errorValue(unavailable(err))
-			}
-		})
+		wg.Go(func() { replies[i] = u.askOne(ctx, peers, addr, req) }) // ends with ctx
 	}
 	wg.Wait()
 	return replies
 }
 
-// askAll asks every node. A read is repeated while a node fails, since it may be replaced soon.
+// askAll asks every node. What does no harm twice is repeated while a node fails, since it may be replaced soon.
 func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies []resp.Value) {
-	age, read := time.Duration(0), j.Spec.Flags.Has(command.ReadOnly)
+	repeatable := j.Spec.Flags.Has(command.ReadOnly) || (j.Spec.ID == command.ScriptLoad) || (j.Spec.ID == command.ScriptExists)
+	age := time.Duration(0)
 	// A flush that misses a new node leaves old values, so a write needs a table of this moment.
 	if !j.Spec.Flags.Has(command.Write) {
 		age = freshTable
@@ -66,7 +66,10 @@ func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies 
 			replies = u.ask(ctx, j.r.account, nodes, j.Args...)
 		}
 		failed := slices.ContainsFunc(replies, isUnavailable)
-		if !read || !failed || j.Spec.ID == command.RandomKey || u.breakers.countOpen() > 0 || u.refresh(ctx, 0) != nil || ctx.Err() != nil {
+		if !repeatable || !failed || j.Spec.ID == command.RandomKey || u.breakers.countOpen() > 0 {
+			return nodes, replies
+		}
+		if !await.Sleep(ctx, askAgainAfter) || u.refresh(ctx, 0) != nil || ctx.Err() != nil {
 			return nodes, replies
 		}
 	}

@@ -48,7 +48,6 @@ type Node interface {
 // Server is the server in front of the node.
 type Server interface {
 	Stats() stats.Sessions
-	OwnerOnlyProxies(ownHost string) []string
 	ResetStats()
 	Refusals() []stats.Refusal
 	Users() *acl.Users

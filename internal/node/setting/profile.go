@@ -35,7 +35,6 @@ var production = []struct {
 	{key: "spared-collections", value: "10"},
 	{key: "takeover-after", value: "5s", clusterOnly: true},
 	{key: "steady-after", value: "1m", clusterOnly: true},
-	{key: "replica-reads", value: "on"},
 }
 
 // FromProfile returns the profile's value for a key, or "". It reads addr, single and profile,

@@ -49,22 +49,22 @@ func proxyKeys(p *Proxy) []Key {
 	}, upstreamKeys("upstream", "addresses of some nodes of the cluster behind the proxy, or of a single server; with proxy-addr it defaults to the node itself", &p.Upstream), []Key{
 		{Name: "upstream-auth", Default: "proxy", Example: "client", Kind: oneOf(&p.Auth, "proxy", "client"),
 			Usage: "whose user runs the commands upstream; with client, the upstream checks each client's password, for up to 64 users at a time"},
-		{Name: "timeout", Default: "1s", Example: "250ms", Kind: duration(&p.Timeout, 10*time.Millisecond, 10*time.Minute),
-			Usage: "time limit for a command in the proxy, including redirects and waiting for a failover"},
+		{Name: "timeout", Default: auto, Example: "250ms", Kind: duration(&p.Timeout, 10*time.Millisecond, 10*time.Minute).orAuto(func() { p.Timeout = 0 }),
+			Usage: "time limit for a command in the proxy, including redirects and waiting for a failover; auto is 15s, but 1s with fail-fast on, and otherwise 10s with old"},
 		{Name: "on-failure", Default: "error", Example: "miss", Kind: oneOf(&p.OnFailure, "error", "miss"),
 			Usage: "what MGET through the proxy answers when a node fails: an error, or null for that node's keys"},
-		{Name: "fail-fast", Default: auto, Example: "off", Kind: toggleOr(auto, &p.FailFast),
-			Usage: "fail commands at once while their node hangs: with auto after a silence of 3s or of timeout, whichever is longer; with on already once a command and then a PING have timed out"},
+		{Name: "fail-fast", Default: "off", Example: "on", Kind: toggleOr(auto, &p.FailFast),
+			Usage: "fail commands at once while their node hangs, instead of waiting for the failover: with on once a command and then a PING have timed out; with auto only after a silence of 3s or of timeout, whichever is longer"},
 		{Name: "replica-reads", Default: "off", Example: "on", Kind: toggle(&p.ReplicaReads),
 			Usage: "let the proxy read from a replica once the owner has been silent for 300ms; the answer can be up to 15s behind writes that go past this proxy"},
-		{Name: "current-replicas", Default: "off", Example: "on", Kind: toggle(&p.CurrentReplicas),
+		{Name: "current-replicas", Default: "on", Example: "off", Kind: toggle(&p.CurrentReplicas),
 			Usage: "with replica-reads, let a read wait for a slow owner if its replica was already behind, as after a cut; it fails if the owner stays silent"},
 		{Name: "split-transactions", Default: "on", Example: "all", Kind: toggleOr("all", &p.SplitTransactions),
 			Usage: "run a transaction across slots without WATCH as one for each slot: with on if it holds only reads, or only unconditional writes, deletes and expiries, with all always; off answers CROSSSLOT, also to RENAME"},
-		{Name: "on-message-gap", Default: "log", Example: "close", Kind: oneOf(&p.OnMessageGap, "log", "close"),
-			Usage: "what the proxy does when subscribers may have missed messages, as in a node's crash: log it, or also close them, so that they know"},
-		{Name: "pubsub-counts", Default: "own", Example: "all", Kind: oneOf(&p.PubSubCounts, "own", "all"),
-			Usage: "whose subscribers PUBSUB counts and lists: those of this proxy, or of all proxies of the cluster, as Socket.IO needs; give all proxies the same"},
+		{Name: "on-message-gap", Default: "close", Example: "log", Kind: oneOf(&p.OnMessageGap, "log", "close"),
+			Usage: "what the proxy does when subscribers may have missed messages, as in a node's crash: close them, so that they know, or only log it"},
+		{Name: "pubsub-counts", Default: "all", Example: "own", Kind: oneOf(&p.PubSubCounts, "own", "all"),
+			Usage: "whose subscribers PUBSUB and PUBLISH count: those of all proxies of the cluster, or only this one's, which spares the nodes a message for each subscriber; give all proxies the same"},
 		{Name: "close-port-first", Default: "off", Example: "on", Kind: toggle(&p.ClosePortFirst),
 			Usage: "let a stopping proxy refuse new connections as soon as /readyz has had its notice, instead of accepting until the end; for clients that then try another address"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
@@ -152,9 +152,11 @@ func (k Key) ForProxy() (Key, bool) {
 	case "addr":
 		k.Default, k.Usage = "127.0.0.1:6379", "address to listen on; a second proxy of the same user can listen there too"
 	case "profile":
-		k.Usage = "as on a node; a proxy takes those of the profile's settings that it has"
+		k.Usage = "accepted so that a proxy can share a node's environment; none of the profile's settings is a proxy's"
 	case "cluster-secret":
-		k.Usage = "as on a node, any secret ends protected mode, unless protected-mode is yes"
+		k.Usage = "the nodes' secret; a proxy needs it only to reach nodes of other machines that have no password"
+	case "protected-mode":
+		k.Usage = "refuse clients of other machines while the default user has no password"
 	case "drain-timeout":
 		k.Usage = "how long busy clients are served after SIGTERM; a fifth of it without a command ends that early; auto is 5s"
 	case "idle-timeout":

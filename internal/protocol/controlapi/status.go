@@ -81,7 +81,6 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 	s.Classes = ClassesOf(nodes).Classes
 	s.Notes = append(s.Notes, OvercommitNotes(nodes)...)
 	s.noteGoneSeeds(nodes)
-	s.noteOwnerOnlyProxies(nodes)
 	s.noteShortWaits(nodes)
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)

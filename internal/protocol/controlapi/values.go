@@ -200,9 +200,6 @@ type Figures struct {
 	// NeedsReturnWithinMS is what return-within should be, if its last save and load took longer than the others wait; else 0.
 	NeedsReturnWithinMS int64 `json:"needs_return_within_ms"`
 
-	// OwnerOnlyProxies names some proxies that are connected here and read no replicas. It is for a status only.
-	OwnerOnlyProxies []string `json:"owner_only_proxies"`
-
 	// Releases before feature.KeptCopies tell none of these.
 	Version    string `json:"version"`     // of ring-cache
 	Replicas   int    `json:"replicas"`    // as configured

@@ -24,6 +24,9 @@ const (
 	Replay = "feed=replay"
 	// Also is followed by IDs of members, with commas between. The feed gets what they relay to its node too.
 	Also = "feed-also="
+	// Weighed makes PUBLISH at the node count the feed as the clients that Count has named. Without it the feed counts
+	// as one, and its proxy adds its own subscribers to the reply.
+	Weighed = "feed-weighed"
 	// Sums is for any other connection, and stands alone. PUBSUB there counts the clients of all feeds from then on. The reply is
 	// SumsReply; an earlier release says OK.
 	Sums      = "feed-sums"

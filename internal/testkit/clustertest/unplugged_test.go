@@ -176,6 +176,7 @@ func (u *unplugged) proxyAt(place string, o server.Options) *proxy.Proxy {
 	o.Unprotected = true
 	o.Logger = slog.New(slog.DiscardHandler)
 	p, err := proxy.Start(proxy.Options{Listener: u.Net.Listen(place, place+":6379"), Server: o, ReplicaReads: true,
+		Timeout: time.Second, FailFast: proxy.FailAfterPause,
 		Upstream: proxy.Upstream{Addrs: []string{"z:7001", "a:7001"}, Dialer: u.Net.Dialer(place)}})
 	if err != nil {
 		u.t.Fatal(err)

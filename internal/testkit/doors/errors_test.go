@@ -3,6 +3,7 @@ package doors
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/client"
@@ -15,7 +16,7 @@ func TestADeadNodeWasNotUnavailableThroughTheProxy(t *testing.T) {
 	check(t, err)
 	defer n.Close()
 
-	p, err := proxy.Start(proxy.Options{Addr: "127.0.0.1:0", Upstream: proxy.Upstream{Addrs: []string{n.Addr()}},
+	p, err := proxy.Start(proxy.Options{Addr: "127.0.0.1:0", Upstream: proxy.Upstream{Addrs: []string{n.Addr()}}, Timeout: time.Second,
 		Server: server.Options{Logger: quiet, Loops: 1}})
 	check(t, err)
 	defer p.Close()

@@ -93,7 +93,7 @@ func TestSharedMessageIsBookedOnceUntilTheLastSessionEnds(t *testing.T) {
 	}
 
 	msg := pushOf("note", strings.Repeat("v", 100_000))
-	s.pushToAll(all, "", msg)
+	s.pushToAll(all, onChannel, "", "", msg)
 	if held := s.Stats().BufferBytes; held != int64(len(msg)) {
 		t.Errorf("%d bytes are booked for a message of %d", held, len(msg))
 	}

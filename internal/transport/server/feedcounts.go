@@ -25,6 +25,29 @@ func (s *subscriptions) declareCount(word []byte) {
 	}
 }
 
+// weight is for how many receivers a subscription counts in the reply to PUBLISH. hub.mu is held.
+func (s *subscriptions) weight(t topic, name string) int {
+	if s == nil || s.feed == nil || !s.feed.weighed {
+		return 1
+	}
+
+	return int(s.of[t][name])
+}
+
+// receivers adds up the weights of all subscriptions to a name. mu is held.
+func (h *hub) receivers(t topic, name string) (n int) {
+	all := h.names[t][name]
+	if len(h.feeds.sessions) == 0 {
+		return len(all)
+	}
+
+	for s := range all {
+		n += s.subs.weight(t, name)
+	}
+
+	return n
+}
+
 // declareSums handles CLIENT CAPA with msgfeed.Sums, and reports whether it was that. The reply tells the proxy that this release knows the word.
 func (s *Session) declareSums(words [][]byte) bool {
 	if s.relayed || !slices.EqualFunc(words, [][]byte{[]byte(msgfeed.Sums)}, bytes.Equal) {

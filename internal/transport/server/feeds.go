@@ -32,8 +32,9 @@ type HandsOver interface {
 
 // feed is the state of a session that is one. hub.mu guards it.
 type feed struct {
-	live bool
-	also []string // the members whose messages it gets too
+	live    bool
+	weighed bool     // see msgfeed.Weighed
+	also    []string // the members whose messages it gets too
 }
 
 // feeds is the hub's part for all of them.
@@ -47,9 +48,14 @@ type feeds struct {
 	dropped     atomic.Bool   // a message was not kept
 
 	mu          sync.Mutex // for what publishers change, who share hub.mu
-	recent      []publication
+	recent      []keptMessage
 	recentBytes int
-	firstAt     time.Time // of recent
+}
+
+// keptMessage is one for msgfeed.Replay.
+type keptMessage struct {
+	publication
+	turn int64 // At of the last msgfeed.Turn before it. The first message counts as one.
 }
 
 // takes reports whether a subscriber gets a message from an origin. hub.mu is held.
@@ -91,6 +97,8 @@ func (s *Session) declareFeed(word []byte) {
 	switch ids, isAlso := strings.CutPrefix(string(word), msgfeed.Also); {
 	case isAlso:
 		f.also = strings.Split(ids, ",")
+	case string(word) == msgfeed.Weighed:
+		f.weighed = true
 	case string(word) == msgfeed.Live:
 		f.live = true
 	case string(word) == msgfeed.Replay && !f.live:
@@ -111,17 +119,24 @@ func (h *hub) replay(s *Session) {
 	if all.dropped.Load() {
 		s.Push(msgfeed.Notice{Kind: msgfeed.Missed}.Encode())
 	}
-	if len(all.recent) > 0 {
-		s.Push(msgfeed.Notice{Kind: msgfeed.Turn, At: all.firstAt.UnixNano()}.Encode())
+
+	// Each turn keeps its place. A publisher may have come here later than the first one, from a feed that has had a turn meanwhile.
+	var told int64
+	push := func(turn int64, message []byte) {
+		if turn != told {
+			told = turn
+			s.Push(msgfeed.Notice{Kind: msgfeed.Turn, At: turn}.Encode())
+		}
+		s.Push(message)
 	}
 
 	for _, m := range all.recent {
 		if _, has := s.subs.of[m.topic()][string(m.channel)]; has {
-			s.Push(m.encode())
+			push(m.turn, m.encode())
 		}
 		for pattern := range s.subs.of[onPattern] {
 			if !m.shard && matchName(pattern, string(m.channel)) {
-				s.Push(m.encodeFor(pattern))
+				push(m.turn, m.encodeFor(pattern))
 			}
 		}
 	}
@@ -174,9 +189,12 @@ func (all *feeds) beforeMessage(m *publication, now func() time.Time) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
+	turn := now().UnixNano()
 	if turns := all.turns.Load(); turns != all.told.Load() {
-		all.tell(msgfeed.Notice{Kind: msgfeed.Turn, At: now().UnixNano()}.Encode())
+		all.tell(msgfeed.Notice{Kind: msgfeed.Turn, At: turn}.Encode())
 		all.told.Store(turns)
+	} else if len(all.recent) > 0 {
+		turn = all.recent[len(all.recent)-1].turn
 	}
 
 	size := len(m.channel) + len(m.text) + recentCost
@@ -186,10 +204,8 @@ func (all *feeds) beforeMessage(m *publication, now func() time.Time) {
 		return
 	}
 
-	if len(all.recent) == 0 {
-		all.firstAt = now()
-	}
-	all.recent = append(all.recent, publication{channel: bytes.Clone(m.channel), text: bytes.Clone(m.text), shard: m.shard})
+	kept := publication{channel: bytes.Clone(m.channel), text: bytes.Clone(m.text), shard: m.shard}
+	all.recent = append(all.recent, keptMessage{kept, turn})
 	all.recentBytes += size
 }
 

@@ -217,7 +217,7 @@ func (s *Server) publish(m *publication) (n int) {
 		h.feeds.beforeMessage(m, s.o.Now)
 	}
 	if all := h.names[m.topic()][string(m.channel)]; all.take(m.origin) {
-		n += s.pushToAll(all, m.origin, m.encode())
+		n += s.pushToAll(all, m.topic(), string(m.channel), m.origin, m.encode())
 	}
 	if m.shard || len(h.names[onPattern]) == 0 || !h.mayTake(m.origin) {
 		return n
@@ -225,7 +225,7 @@ func (s *Server) publish(m *publication) (n int) {
 	name := string(m.channel)
 	for pattern, all := range h.names[onPattern] {
 		if matchName(pattern, name) && all.take(m.origin) {
-			n += s.pushToAll(all, m.origin, m.encodeFor(pattern))
+			n += s.pushToAll(all, onPattern, pattern, m.origin, m.encodeFor(pattern))
 		}
 	}
 	return n
@@ -303,13 +303,13 @@ func (s *Server) Receivers(channel []byte, shard bool) int {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if shard {
-		return len(h.names[onShard][string(channel)])
+		return h.receivers(onShard, string(channel))
 	}
 	name := string(channel)
-	n := len(h.names[onChannel][name])
-	for pattern, all := range h.names[onPattern] {
+	n := h.receivers(onChannel, name)
+	for pattern := range h.names[onPattern] {
 		if matchName(pattern, name) {
-			n += len(all)
+			n += h.receivers(onPattern, pattern)
 		}
 	}
 	return n

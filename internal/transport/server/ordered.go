@@ -48,9 +48,6 @@ func (s *Session) declareOrder(word []byte) {
 	if string(word) == replycode.CapaScriptsAside {
 		s.change(func(p *profile) { p.scriptsAside = true })
 	}
-	if addr, ok := bytes.CutPrefix(word, []byte(replycode.CapaOwnerOnly)); ok {
-		s.declareOwnerOnly(addr)
-	}
 	if digits, ok := bytes.CutPrefix(word, []byte("resume=")); ok {
 		slot, _ := resp.ParseInt(digits)
 		delete(s.refused, uint16(slot))

@@ -36,7 +36,7 @@ func (m *sharedMessage) release(srv *Server) {
 }
 
 // pushToAll hands msg to the sessions that get those of its origin, and counts those that took it.
-func (s *Server) pushToAll(all subscribers, origin string, msg []byte) (n int) {
+func (s *Server) pushToAll(all subscribers, t topic, name, origin string, msg []byte) (n int) {
 	var shared *sharedMessage
 	if len(all) >= shareFrom {
 		shared = s.share(msg)
@@ -45,7 +45,7 @@ func (s *Server) pushToAll(all subscribers, origin string, msg []byte) (n int) {
 
 	for session, hears := range all {
 		if hears && session.subs.takes(origin) && session.push(msg, shared) {
-			n++
+			n += session.subs.weight(t, name)
 		}
 	}
 	return n

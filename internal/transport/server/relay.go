@@ -101,7 +101,8 @@ func (s *Server) Subscribers(channel []byte, shard bool) (subscriptions, names i
 func (s *Server) Forward(kind command.ID, name, msg []byte) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
-	s.pushToAll(s.hub.names[subscribing[kind].topic][string(name)], "", msg)
+	t := subscribing[kind].topic
+	s.pushToAll(s.hub.names[t][string(name)], t, "", "", msg) // no feed is here, so the name does not matter
 }
 
 // CloseSubscribers ends the sessions that subscribe to a name, after their replies.

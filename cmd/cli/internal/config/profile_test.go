@@ -18,17 +18,17 @@ func TestProfileFillsWhatIsNotStated(t *testing.T) {
 	redis := withProfile()
 	redis.AsRedis = true
 
-	const all = "spared-collections restart-handover key-classes replicas after-crash replica-rebuild takeover-after steady-after replica-reads"
+	const all = "spared-collections restart-handover key-classes replicas after-crash replica-rebuild takeover-after steady-after"
 	for name, c := range map[string]struct {
 		in       Input
 		fills    string
 		replicas int
 	}{
 		"cluster":     {withProfile(), all, 1},
-		"stated zero": {withProfile(Flag{"replicas", "0"}, Flag{"key-classes", ""}), "spared-collections restart-handover after-crash replica-rebuild takeover-after steady-after replica-reads", 0},
-		"single":      {withProfile(Flag{"single", "on"}), "spared-collections key-classes replica-reads", 0},
-		"as Redis":    {redis, "spared-collections key-classes replica-reads", 0},
-		"proxy":       {proxy, "replica-reads", 0},
+		"stated zero": {withProfile(Flag{"replicas", "0"}, Flag{"key-classes", ""}), "spared-collections restart-handover after-crash replica-rebuild takeover-after steady-after", 0},
+		"single":      {withProfile(Flag{"single", "on"}), "spared-collections key-classes", 0},
+		"as Redis":    {redis, "spared-collections key-classes", 0},
+		"proxy":       {proxy, "", 0},
 		"turned off":  {withProfile(Flag{"profile", "none"}), "", 0},
 	} {
 		loaded, err := Load(c.in)

@@ -22,4 +22,4 @@ helm() { command helm template "${@:2}"; }
 cd "$ROOT"
 page docs/start/containers.md
 run 'helm install'
-says 'on-message-gap: close' 'port: 6379' 'kind: StatefulSet' 'replicas: 3' "image: \"registry.example.com/ringcache:$version\"" 'memory: 2Gi' volumeClaimTemplates
+says 'max-value: 4mb' 'port: 6379' 'kind: StatefulSet' 'replicas: 3' "image: \"registry.example.com/ringcache:$version\"" 'memory: 2Gi' volumeClaimTemplates

@@ -1,0 +1,110 @@
+package proxy
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+)
+
+func TestMessageDoesNotOvertakeAnEarlierWrite(t *testing.T) {
+	for name, c := range map[string]struct{ subscribe, commands string }{
+		"PUBLISH":          {"SUBSCRIBE $near", "SET $far new; PUBLISH $near m"},
+		"SPUBLISH":         {"SSUBSCRIBE $near", "SET $far new; SPUBLISH $near m"},
+		"after a read":     {"SUBSCRIBE $near", "SET $far new; GET $near; PUBLISH $near m"},
+		"after MSET":       {"SUBSCRIBE $near", "MSET $near new $far new; PUBLISH $near m"},
+		"after a script":   {"SUBSCRIBE $near", "EVAL return(redis.call('set',KEYS[1],'new')) 1 $far; PUBLISH $near m"},
+		"after EXEC":       {"SUBSCRIBE $near", "MULTI; SET $far new; EXEC; PUBLISH $near m"},
+		"in a transaction": {"SUBSCRIBE $near", "SET $far new; MULTI; SET $near v; PUBLISH $near m; EXEC"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, nil, func(t *testing.T, s *site) {
+				p := s.proxy("publishing", Options{})
+				near, others := publishingNode(p)
+				keys := strings.NewReplacer("$near", keyAt(p, near), "$far", keyAt(p, others[0]))
+				s.Net.Distance("publishing", others[0], 100*time.Millisecond)
+
+				beside := s.proxy("listening", Options{})
+				subscriber := s.dial(beside.Addr())
+				subscriber.do(keys.Replace(c.subscribe))
+
+				s.dial(p.Addr()).send(keys.Replace(c.commands))
+				subscriber.expect(1, "...message...")
+				s.dial(beside.Addr()).want(keys.Replace("GET $far"), "new")
+			})
+		})
+	}
+}
+
+func TestMessagesWaitNeitherForEachOtherNorForReads(t *testing.T) {
+	const distance = 20 * time.Millisecond
+
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("publishing", Options{})
+		near, others := publishingNode(p)
+		c := s.dial(p.Addr())
+		c.do("PUBLISH news first; GET " + keyAt(p, others[0]))
+		l := s.dial(s.proxy("listening", Options{}).Addr())
+		l.do("SUBSCRIBE news")
+
+		s.Net.Distance("publishing", near, distance)
+		s.Net.Distance("publishing", others[0], 20*distance)
+
+		began := time.Now()
+		c.send("GET " + keyAt(p, others[0]) + "; SET " + keyAt(p, near) + " v;" + numbered("PUBLISH news %d;", 8))
+		l.read(8)
+		if took := time.Since(began); took > 5*distance {
+			t.Errorf("8 messages took %v, want two round trips", took)
+		}
+	})
+}
+
+// Each connection counts in a slot of its own, with commands that take different ways through the proxy.
+// If two of them changed places, a reply would have another number.
+func TestCommandsOfOneSlotKeepTheirOrderWhileTheClusterChanges(t *testing.T) {
+	const round = "INCR $k; GET $k; EVAL return(redis.call('incr',KEYS[1])) 1 $k; MGET $k other; MULTI; INCR $k; EXEC; PUBLISH news m; GET $k;"
+
+	withSite(t, func(o *node.Options) { o.Replicas = 1 }, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{Timeout: unstated})
+		s.Net.Distance("proxy", "b", 30*time.Millisecond)
+		stop := make(chan struct{})
+
+		count := func(c *conn, key string) {
+			for n := 0; ; n += 3 {
+				got := c.do(strings.ReplaceAll(round, "$k", key))
+				want := fmt.Sprintf("%d; %[1]d; %d; [%[2]d nil]; OK; QUEUED; [%d]; 0; %[3]d", n+1, n+2, n+3)
+				if got != want {
+					t.Errorf("%s: got %s, want %s", key, got, want)
+					return
+				}
+
+				select {
+				case <-stop:
+					return
+				case <-time.After(20 * time.Millisecond):
+				}
+			}
+		}
+
+		var wg sync.WaitGroup
+		for i := range 12 {
+			c := s.dial(p.Addr())
+			wg.Go(func() { count(c, "k"+strconv.Itoa(i)) })
+		}
+
+		s.Add("d", "a")
+		s.Settled()
+		s.Net.Pause("c", true)
+		<-time.After(time.Second)
+		s.Net.Pause("c", false)
+		s.replace("a", "b")
+		s.Stop("d")
+		<-time.After(time.Second)
+		close(stop)
+		wg.Wait()
+	})
+}

@@ -1,0 +1,46 @@
+package proxy
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/command"
+)
+
+// An application stores a value, and publishes in the same pipeline that it has done so. Whoever hears that must find the
+// value. In a cluster the two commands go to different nodes, or the write is redirected and the message is not. So a message
+// waits until the earlier writes of its client have been answered. A pipeline of nothing but messages waits for nothing.
+
+func isMessage(id command.ID) bool { return id == command.Publish || id == command.SPublish }
+
+// publishes reports whether a command is a message, or a transaction with one.
+func (c *Command) publishes() bool {
+	return isMessage(c.Spec.ID) || slices.ContainsFunc(c.Queued, func(queued Command) bool { return isMessage(queued.Spec.ID) })
+}
+
+// mayStore reports whether a later message has to wait for a command.
+func mayStore(cmd *command.Command) bool {
+	return !cmd.Flags.Has(command.ReadOnly) && !isMessage(cmd.ID)
+}
+
+// wouldOvertake reports whether a command is a message that cannot be sent yet. The loop is locked.
+func (c *client) wouldOvertake(sh *shape, cmd *Command) bool {
+	return (c.storing > 0) && sh.cluster && cmd.publishes()
+}
+
+// awaitStores waits until a command would overtake no write, and reports whether it had to. Reads stay in flight,
+// since one of them may wait for a load that a later command of the client ends.
+func (c *client) awaitStores(sh *shape, cmd *Command) (waited bool) {
+	c.loop.Lock()
+	defer c.loop.Unlock()
+
+	if !c.wouldOvertake(sh, cmd) {
+		return false
+	}
+
+	c.loop.Flush()
+	for c.storing > 0 {
+		c.drained.Wait()
+	}
+
+	return true
+}
