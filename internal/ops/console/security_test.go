@@ -147,7 +147,9 @@ func TestSessionsEnd(t *testing.T) {
 }
 
 func TestEveryMemberTakesTheCookie(t *testing.T) {
-	cookie, other := newSite(t).as("op"), newSite(t)
+	first, other := newSite(t), newSite(t)
+	cookie := first.as("op")
+	other.o.Spent = first.Spent
 	other.redis("CONFIG", "SET", "requirepass", "x")
 	other.expect(200, request(cookie, "view", nil))
 	for i := range cookie.Value {
@@ -183,6 +185,64 @@ func TestALogoutHeldAtOneNodeOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		restarted := site{t: t, Console: New(late.node, late.o)}
 		restarted.expect(401, request(cookie, "view", nil))
+	})
+}
+
+func TestALogoutOutlastsARestartOfAllNodesAndALoginOneOfEach(t *testing.T) {
+	base := newSite(t)
+	base.redis("CONFIG", "SET", "requirepass", "x")
+
+	synctest.Test(t, func(t *testing.T) {
+		var members [2]site
+		restart := func(i int) {
+			options := base.o
+			options.Spent = func(id string, spend bool) bool {
+				first := members[0].Spent(id, spend)
+				return members[1].Spent(id, spend) || first
+			}
+			members[i] = site{t: t, Console: New(base.node, options)}
+		}
+		restart(0)
+		restart(1)
+
+		kept := members[0].as("op")
+		ended := members[0].as("op")
+		members[0].expect(200, request(ended, "logout", object{}))
+
+		for i := range members {
+			restart(i)
+			members[i].expect(200, request(kept, "session", nil))
+		}
+		members[0].expect(401, request(ended, "session", nil))
+
+		members[1].expect(200, request(kept, "logout", object{}))
+		restart(0)
+		restart(1)
+		for _, m := range members {
+			m.expect(401, request(kept, "session", nil))
+			m.expect(401, request(kept, "plan", order{Kind: "pause"}))
+		}
+	})
+}
+
+func TestASilentMemberLogsNobodyOut(t *testing.T) {
+	first := newSite(t)
+	first.redis("CONFIG", "SET", "requirepass", "x")
+	cookie := first.as("op")
+
+	synctest.Test(t, func(t *testing.T) {
+		answers := make(chan struct{})
+		options := first.o
+		options.Spent = func(id string, _ bool) bool {
+			<-answers
+			return strings.HasPrefix(id, loggedIn)
+		}
+		late := site{t: t, Console: New(first.node, options)}
+
+		late.expect(503, request(cookie, "session", nil))
+		close(answers)
+		synctest.Wait()
+		late.expect(200, request(cookie, "session", nil))
 	})
 }
 

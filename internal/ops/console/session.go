@@ -23,6 +23,9 @@ const (
 	defaultUser = "default"
 	// voidHere marks a session that this node's users do not match. Those of other nodes may.
 	voidHere = "here "
+	// loggedIn marks a session that has begun. Logouts are kept in memory only, so a session holds only while some
+	// console remembers its login too. When the last one that knew of a logout has ended, so has the session.
+	loggedIn = "login "
 )
 
 // session is the content of the cookie.
@@ -96,8 +99,14 @@ func (c *Console) sessionOf(r *call) session {
 // authenticate fills in the call's session.
 func (c *Console) authenticate(r *call) error {
 	r.session = c.sessionOf(r)
-	if r.ID != "" && c.endedElsewhere(r) {
-		r.session = session{}
+	if r.ID != "" {
+		answered := c.askMembers(r)
+		switch known := c.spent.has(loggedIn + r.ID); {
+		case c.spent.has(r.ID), !known && answered:
+			r.session = session{}
+		case !known:
+			return failf(http.StatusServiceUnavailable, "busy", "the other nodes have not confirmed your login yet; try again in 3 seconds")
+		}
 	}
 	switch {
 	case r.ID != "":
@@ -111,7 +120,7 @@ func (c *Console) authenticate(r *call) error {
 	return &refusal
 }
 
-// Spent reports whether a session has logged out or a plan has been confirmed, as far as this node
+// Spent reports whether a session has logged in or out, or a plan has been confirmed, as far as this node
 // knows. With spend that is so from now on.
 func (c *Console) Spent(id string, spend bool) bool {
 	if !spend {
@@ -122,22 +131,48 @@ func (c *Console) Spent(id string, spend bool) bool {
 	return already
 }
 
-// endedElsewhere asks the members about a logout that this node may have missed: before a change,
-// and when a session is new here. A page that only looks does not wait for a silent member.
-func (c *Console) endedElsewhere(r *call) bool {
+// askMembers learns of a login or a logout that this node may have missed: before a change, and when
+// a session is new here. A page that only looks does not wait for a silent member; the result is false then.
+func (c *Console) askMembers(r *call) (answered bool) {
 	id := r.ID
 	ask := func() (*answer, error) {
-		c.Spent(id, c.o.Spent(id, false))
+		ended := c.o.Spent(id, false)
+		c.Spent(id, ended)
+		if !ended && !c.spent.has(loggedIn+id) {
+			c.Spent(loggedIn+id, c.o.Spent(loggedIn+id, false))
+		}
 		return nil, nil
 	}
+
 	if r.Method == http.MethodPost {
 		_, _ = ask()
-	} else if !c.seats.has(id) {
-		if e, _ := c.cache.start("session "+id, time.Second, ask); e != nil {
-			await.Within(r.Context(), patience, e.done)
-		}
+		return true
 	}
-	return c.spent.has(id)
+	if c.seats.has(id) && c.spent.has(loggedIn+id) {
+		return true
+	}
+
+	e, _ := c.cache.start("session "+id, time.Second, ask)
+	if e == nil {
+		return false
+	}
+	await.Within(r.Context(), patience, e.done)
+
+	return e.finished()
+}
+
+// announceLogin tells the members of a session, so that it outlasts this node. It does not wait for a silent one.
+func (c *Console) announceLogin(r *call) {
+	mark := loggedIn + r.ID
+	c.Spent(mark, true)
+
+	tell := func() (*answer, error) {
+		c.o.Spent(mark, true)
+		return nil, nil
+	}
+	if e, _ := c.cache.start(mark, time.Second, tell); e != nil {
+		await.Within(r.Context(), patience, e.done)
+	}
 }
 
 func (c *Console) seat(r *call) error {
@@ -177,6 +212,7 @@ func (c *Console) login(r *call) (*answer, error) {
 	if err := c.seat(r); err != nil {
 		return nil, err
 	}
+	c.announceLogin(r)
 	c.setCookie(r, text, int(sessionTime.Seconds()))
 	c.o.OnLogin(r.User, r.from.Addr())
 	return c.describe(r)
