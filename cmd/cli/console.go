@@ -70,6 +70,7 @@ func attachConsole(ops *adminhttp.Server, n *node.Parts, c *config.Config, lasti
 			Hosts: append([]string{advertised, bound}, c.AdminHosts...), Proxies: c.AdminProxies, ClusterReport: n.Node.Collector().ClusterReport, Spent: n.Control.Spent,
 			Bound:         listening.Addr().WithZone(""),
 			Deleter:       n.Deleter,
+			Disabled:      c.Redis.Disabled,
 			LastingTicket: lastingTicket,
 			OnLogin:       func(user string, from netip.Addr) { n.Node.Record(event.New(event.Login, user, from)) }})
 		cluster.Console, listener.Ticket, listener.Scheme, stop = pages, pages.Ticket, "http", pages.Close

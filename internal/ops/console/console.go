@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
@@ -61,6 +62,8 @@ type Options struct {
 	Bound netip.Addr
 	// Deleter may be nil, and then nobody can delete keys.
 	Deleter Deleter
+	// Disabled are the commands that the node refuses to all clients.
+	Disabled []command.ID
 	// Proxies are trusted to protect what they forward.
 	Proxies []netip.Prefix
 	// ClusterReport is RING HISTORY PICTURE before it is encoded, which every poll would pay for
@@ -86,7 +89,7 @@ type Console struct {
 	cache    cache
 	seats    expiring     // sessions that are in use
 	tickets  expiring     // sealed sessions, by the word in a link
-	spent    expiring     // sessions that have logged out, and plans that were confirmed
+	spent    expiring     // sessions that have logged in or out, and plans that were confirmed
 	period   atomic.Int64 // between two cluster reports, in ns
 	incident atomic.Bool  // history had one in the latest cluster report
 	degraded atomic.Bool  // said the latest status

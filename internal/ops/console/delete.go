@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,7 +33,7 @@ type Deleter interface {
 // verdict is what the user's rules would say of the command on the data port.
 func (c *Console) verdict(user string, id command.ID, db dbkey.DB, key string) acl.Reason {
 	rules := c.node.Rules(user)
-	if rules == nil || !rules.On() {
+	if rules == nil || !rules.On() || slices.Contains(c.o.Disabled, id) {
 		return acl.DeniedCommand
 	}
 

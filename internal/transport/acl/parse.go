@@ -230,6 +230,7 @@ func patternFault(pattern string) error {
 // base begins the rules about commands anew.
 func (s *selector) base(all bool) {
 	s.allCommands, s.first, s.classes = all, nil, nil
+	s.named = bits{}
 	s.words = []string{"-@all"}
 	fill := uint64(0)
 	if all {
@@ -274,6 +275,15 @@ func (s *selector) allow(c *command.Command, on bool) {
 	}
 }
 
+// name notes a rule that names a command, for doesWhatIsDenied. "+ring" names all of its subcommands. "+hotkeys"
+// names none of ours, since Redis has that command too.
+func (s *selector) name(c *command.Command, on bool) {
+	s.named.set(c.ID, on && (c.ID.Equivalents() != nil))
+	for _, sub := range c.Subs {
+		s.named.set(sub.ID, on && (c.ID == command.Ring) && (sub.ID.Equivalents() != nil))
+	}
+}
+
 func cloneFirst(m map[command.ID][]string) map[command.ID][]string {
 	out := make(map[command.ID][]string, len(m)+1)
 	maps.Copy(out, m)
@@ -295,6 +305,7 @@ func (s *selector) command(on bool, name string) error {
 	}
 	if !nested {
 		s.allow(c, on)
+		s.name(c, on)
 		s.note(on, c.Name)
 		return nil
 	}
@@ -311,6 +322,7 @@ func (s *selector) command(on bool, name string) error {
 			return errUnknownWord
 		}
 		s.allow(sub, on)
+		s.name(sub, on)
 		s.note(on, sub.FullName())
 		return nil
 	}
@@ -349,8 +361,9 @@ func (s *selector) prune() {
 	kept := s.words[:0:0]
 	for i, w := range s.words {
 		commands, first := replay.commands, replay.firsts()
+		named := replay.named
 		_ = replay.apply(w) // it was applied before
-		if i == 0 || replay.commands != commands || replay.firsts() != first || isForeign(w[1:]) {
+		if i == 0 || replay.commands != commands || replay.named != named || replay.firsts() != first || isForeign(w[1:]) {
 			kept = append(kept, w)
 		}
 	}
@@ -388,8 +401,9 @@ func (r *Rules) settle() error {
 	if r.size > MaxRules {
 		return fmt.Errorf("the rules of the user are %d bytes, limit %d", r.size, MaxRules)
 	}
-	r.Unrestricted = r.root.allCommands && len(r.root.words) == 1 && r.root.allKeys && r.root.allChannels && r.root.databases == "" &&
-		!slices.ContainsFunc(r.root.classes, func(rule string) bool { return rule[0] == '-' })
+	denies := func(rule string) bool { return rule[0] == '-' }
+	r.Unrestricted = r.root.allCommands && r.root.allKeys && r.root.allChannels && r.root.databases == "" &&
+		!slices.ContainsFunc(r.root.words, denies) && !slices.ContainsFunc(r.root.classes, denies)
 	return nil
 }
 

@@ -25,7 +25,9 @@ func TestDeletingByPrefixNeedsAllOfItsKeys(t *testing.T) {
 		{"app:*[^a*", "app:b", writes, false},
 	} {
 		s := selector{keys: []keyPattern{{glob.New([]byte(tc.pattern)), tc.may}}}
-		s.commands.set(cmd.ID, true)
+		if err := s.apply("+delprefix"); err != nil {
+			t.Fatal(err)
+		}
 		if d := s.check(0, cmd, [][]byte{[]byte("DELPREFIX"), []byte(tc.prefix)}); (d.Reason == Allowed) != tc.allowed {
 			t.Errorf("%+v: %+v", tc, d)
 		}

@@ -64,6 +64,7 @@ func (b *bits) set(id command.ID, on bool) {
 // allows all of it.
 type selector struct {
 	commands    bits
+	named       bits     // ring-cache's own commands that a rule has allowed by name; see doesWhatIsDenied
 	allCommands bool     // also those that do not exist yet
 	words       []string // the rules about commands in force, oldest first, with their sign
 	classes     []string // those of them that name categories or foreign commands, never pruned; see runsForeign
@@ -194,7 +195,7 @@ func (s *selector) runs(cmd *command.Command, args [][]byte) bool {
 	if cmd.ID == command.None {
 		return s.runsForeign(cmd)
 	}
-	if s.commands.has(cmd.ID) || cmd.Flags.Has(command.NoAuth) {
+	if (s.commands.has(cmd.ID) && !s.doesWhatIsDenied(cmd.ID, args)) || cmd.Flags.Has(command.NoAuth) {
 		return true
 	}
 	if len(args) > 1 {
@@ -204,6 +205,22 @@ func (s *selector) runs(cmd *command.Command, args [][]byte) bool {
 			}
 		}
 	}
+	return false
+}
+
+// doesWhatIsDenied tells whether one of ring-cache's own commands would get around the denial of one of Redis's. With
+// "+@all -flushall", DELPREFIX would; with "+delprefix" added, the author of the rules has said that it may.
+func (s *selector) doesWhatIsDenied(id command.ID, args [][]byte) bool {
+	if s.named.has(id) {
+		return false
+	}
+
+	for _, e := range id.Equivalents() {
+		if e.AppliesTo(args) && slices.ContainsFunc(e.Redis, func(redis command.ID) bool { return !s.commands.has(redis) }) {
+			return true
+		}
+	}
+
 	return false
 }
 

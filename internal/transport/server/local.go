@@ -72,7 +72,7 @@ func ringCommand(words []string) (*command.Command, [][]byte) {
 func (l Local) May(user string, words ...string) bool {
 	cmd, args := ringCommand(words)
 	r := l.Rules(user)
-	return cmd != nil && r != nil && r.On() && r.Check(cmd, args).Reason == acl.Allowed
+	return cmd != nil && !l.srv.disables(cmd) && r != nil && r.On() && r.Check(cmd, args).Reason == acl.Allowed
 }
 
 // Ring runs RING as a user whom the caller has authenticated. An error reply is returned
@@ -85,6 +85,8 @@ func (l Local) Ring(from netip.AddrPort, user string, words ...string) (resp.Val
 		return resp.Value{}, resp.ReplyError(errWrongPass)
 	case cmd == nil:
 		return resp.Value{}, resp.ReplyError(errSyntax)
+	case l.srv.disables(cmd):
+		return resp.Value{}, resp.ReplyError("NOPERM rename-command has disabled '" + cmd.FullName() + "'")
 	}
 	s := l.session(from)
 	s.user.Store(u)

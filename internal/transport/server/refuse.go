@@ -76,11 +76,14 @@ func refusedKey(e *resp.TooLargeError) (key string, ok bool) {
 	return "", false
 }
 
-// isDisabled reports whether Options.Disabled has a command.
-func (s *Session) isDisabled(cmd *command.Command) bool {
-	for _, id := range s.srv.o.Disabled {
+// isDisabled reports whether Options.Disabled keeps the session from a command.
+func (s *Session) isDisabled(cmd *command.Command) bool { return s.srv.disables(cmd) && !s.peer }
+
+// disables reports whether Options.Disabled has a command.
+func (s *Server) disables(cmd *command.Command) bool {
+	for _, id := range s.o.Disabled {
 		if id == cmd.ID || (cmd.Parent != nil && id == cmd.Parent.ID) {
-			return !s.peer
+			return true
 		}
 	}
 	return false

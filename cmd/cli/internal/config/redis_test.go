@@ -65,7 +65,6 @@ func TestDirectivesHaveRedissMeaning(t *testing.T) {
 		"dir /d\nsave 60 1\nsave \"\"":                           "data-dir=;",
 		"warm-dir /w":                                            "data-dir=;",
 		"busy-reply-threshold 0":                                 "lua-time-limit=60000;|script-time=auto",
-		"user a on nopass ~* +@all -flushall":                    "add -ring|stop -delprefix",
 		"requirepass a\nuser default on nopass":                  "requirepass has no effect",
 		"appendonly yes\nappendonly no":                          "single=on",
 		"tls-cert-file c\ntls-ciphers x":                         ";tls-cert=;|TLS is off",

@@ -2,16 +2,13 @@ package config
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/ringcache/ringcache/cmd/cli/internal/redisconf"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
@@ -78,28 +75,5 @@ func (c *Config) accessWarnings() (out []string) {
 	if password := c.Options.Password; password != "" && !slices.Contains(users.Default().Rules().Passwords(), acl.Hash(password)) {
 		out = append(out, "requirepass has no effect, since the user default has rules of its own: change the password there")
 	}
-	for _, name := range users.Names() {
-		if rules := c.missingDenials(users.Get(name).Rules()); rules != "" {
-			out = append(out, fmt.Sprintf("user %q may not run SHUTDOWN or FLUSHALL, but can do the same with ring-cache's commands: add%s", name, rules))
-		}
-	}
 	return out
-}
-
-// missingDenials returns the rules that a user's list of denied commands lacks here.
-func (c *Config) missingDenials(user *acl.Rules) (rules string) {
-	// DELPREFIX is judged with the empty prefix, which stands for all keys.
-	allows := func(id command.ID) bool {
-		return user.On() && user.Check(command.ByID(id), make([][]byte, 3)).Reason == acl.Allowed
-	}
-
-	for _, id := range []command.ID{command.Shutdown, command.FlushAll} {
-		for _, own := range redisconf.Equivalents(id) {
-			rule := " -" + command.ByID(own).FullName()
-			if !allows(id) && allows(own) && !slices.Contains(c.Redis.Disabled, own) && !strings.Contains(rules, rule) {
-				rules += rule
-			}
-		}
-	}
-	return rules
 }
