@@ -32,16 +32,17 @@ func TestRefusedValuesAreCountedAndLogged(t *testing.T) {
 		}
 		n := s.Add("a").Node
 		for _, size := range []int{2000, 100000} { // refused by the command, and by the parser
+			const key = "session:{k}its-secret-id" // the log shows only its prefix
 			v := strings.Repeat("x", size)
 			s.Do("a", "AUTH", "user", v) // not a value
 			for _, args := range [][]string{
-				{"SET", "k", v}, {"SETEX", "k", "5", v}, {"MSET", "{k}1", "1", "{k}2", "2", "k", v},
-				{"SETRANGE", "k", fmt.Sprint(size - 1), "x"}, {"EVAL", "redis.pcall('SET', KEYS[1], ARGV[1])", "1", "k", v},
+				{"SET", key, v}, {"SETEX", key, "5", v}, {"MSET", "{k}1", "1", "{k}2", "2", key, v},
+				{"SETRANGE", key, fmt.Sprint(size - 1), "x"}, {"EVAL", "redis.pcall('SET', KEYS[1], ARGV[1])", "1", key, v},
 			} {
 				s.Do("a", args...)
 				select {
 				case line := <-lines:
-					if !strings.Contains(line, fmt.Sprintf("key=k size=%d limit=1024 client=client", size)) {
+					if !strings.Contains(line, fmt.Sprintf("key=session:* size=%d limit=1024 client=client", size)) {
 						t.Errorf("%s: %s", args[0], line)
 					}
 				case <-time.After(2 * time.Second):

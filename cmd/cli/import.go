@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/internal/gateway/importer"
+	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -121,13 +121,13 @@ after the window was opened; an older one needs an empty cluster and --force.`,
 	f.addSources(cmd.Flags())
 	f.addProxies(cmd.Flags(), "addresses of the proxies, to check that their step allows a copy")
 	cmd.Flags().BoolVar(&o.Force, "force", false, "load files from before the window into an empty cluster")
-	list := cmd.Flags().String("skipped", "", "file to create with the reason and name of every skipped key")
+	list := cmd.Flags().String("skipped", "", "file to create, with mode 0600, with the reason and name of every skipped key")
 	return importCommand(cmd, f, copyTable, func(ctx context.Context, c *importer.Cluster, from []importer.Source) (r *importer.Report, err error) {
 		if err := f.fleet().CheckCopy(ctx, from); err != nil {
 			return nil, err
 		}
 		if *list != "" {
-			file, failed := os.Create(*list)
+			file, failed := textfile.CreatePrivate(*list)
 			if failed != nil {
 				return nil, usage(failed)
 			}

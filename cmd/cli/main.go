@@ -52,7 +52,7 @@ func run(custom setting.Custom) int {
 	root.SetOut(textOnly{w: os.Stdout})
 	root.SetErr(textOnly{w: os.Stderr})
 	root.SetContext(ctx)
-	hideRedisSecrets(root)
+	hideSecrets(root)
 	root.SetArgs(commandLine(root, os.Args))
 	cmd, err := root.ExecuteC()
 	defer flushOutput(root.OutOrStdout(), root.ErrOrStderr())

@@ -5,21 +5,15 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unsafe"
-
-	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/cmd/cli/internal/config"
 	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
-// This file has what other programs see of a redis-server from outside: its version, the line that
-// says that it is ready, and its entry in the process list.
+// This file has what other programs see of a redis-server from outside: its version, and the line
+// that says that it is ready.
 
 // printRedisVersion puts the version that INFO reports first, since installers take the first number.
 func printRedisVersion(out io.Writer, own versionInfo) error {
@@ -46,50 +40,4 @@ func sayReadyAsRedis(out io.Writer, c *config.Config) {
 	if c.LogFile != "" {
 		c.Options.Logger.Info(ready + " " + transport)
 	}
-}
-
-// hideRedisSecrets takes the passwords among Redis's flags out of the process list. The other arguments
-// stay, since `ringcache health` reads them there. Nothing may have kept a part of os.Args before.
-func hideRedisSecrets(root *cobra.Command) {
-	isRedisFlag := func(arg string) bool { return strings.HasPrefix(arg, "--"+directiveFlag+"=") }
-	if runtime.GOOS != "linux" || !slices.ContainsFunc(commandLine(root, os.Args), isRedisFlag) {
-		return
-	}
-
-	// The strings of os.Args are the very memory that the kernel shows. The program goes on with copies.
-	shown := slices.Clone(os.Args)
-	for i, arg := range shown {
-		os.Args[i] = strings.Clone(arg)
-	}
-
-	for _, secret := range secretsAmong(shown) {
-		copy(unsafe.Slice(unsafe.StringData(secret), len(secret)), strings.Repeat("x", len(secret)))
-	}
-}
-
-// secretsAmong returns the substrings of a command line that are values of flags with secrets.
-func secretsAmong(args []string) (secrets []string) {
-	flags := []string{"--requirepass", "--masterauth", "--primaryauth", "--user", "--tls-key-file-pass", "--tls-client-key-file-pass"}
-	for _, key := range config.Keys() {
-		if key.Secret {
-			flags = append(flags, "--"+key.Name)
-		}
-	}
-
-	for i, arg := range args {
-		end := strings.IndexAny(arg+"=", "= ")
-		name := strings.ToLower(arg[:end])
-
-		switch {
-		case !slices.Contains(flags, name):
-		case end < len(arg):
-			secrets = append(secrets, arg[end+1:])
-		case name == "--user":
-			_, rest := cutDirective(args[i:])
-			secrets = append(secrets, args[i+1:len(args)-len(rest)]...)
-		case i+1 < len(args):
-			secrets = append(secrets, args[i+1])
-		}
-	}
-	return secrets
 }

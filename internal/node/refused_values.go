@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -10,10 +9,9 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/stats"
 )
-
-const maxLoggedKey = 128 // bytes
 
 // refusedValues counts the values above max-value. They are noticed under a slot's lock or on an
 // event loop, so a goroutine writes the log.
@@ -34,7 +32,7 @@ func (v *refusedValues) Register(r *service.Registry) {
 // countRefused notes a value that is too large, and takes no lock. s is nil for embedded calls and forwarded commands.
 func (n *Node) countRefused(s Session, db dbkey.DB, key string, size int64) {
 	n.refusedValues.count.Add(1)
-	line := []any{"key", strings.Clone(key[:min(len(key), maxLoggedKey)]), "size", size, "limit", n.eng.MaxValue()}
+	line := []any{"key", keypattern.Redact(key), "size", size, "limit", n.eng.MaxValue()}
 	var who controlapi.Refusal
 	if s != nil {
 		who = controlapi.Refusal{Client: fmt.Sprint(s.RemoteAddr()), ClientName: s.Name(), User: s.UserName()}

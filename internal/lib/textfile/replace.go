@@ -21,3 +21,22 @@ func Replace(path string, text []byte) error {
 	}
 	return os.Rename(tmp, path)
 }
+
+// CreatePrivate is os.Create for content that only this user may read. A file that exists loses its wider
+// permissions, but a device such as /dev/stdout keeps them.
+func CreatePrivate(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return nil, err
+	}
+
+	info, err := f.Stat()
+	if (err == nil) && info.Mode().IsRegular() && (info.Mode().Perm() != 0o600) {
+		err = f.Chmod(0o600)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+
+	return f, nil
+}
