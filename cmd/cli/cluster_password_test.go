@@ -23,7 +23,10 @@ func TestMemberWithAnotherPasswordOrNoneIsCritical(t *testing.T) {
 			}
 
 			start(t, command(t, login, "serve", "--addr", usual, "--max-memory", "16mb", "--proxy-addr", proxy))
-			start(t, command(t, []string{secret, "RINGCACHE_PASSWORD=" + password}, "serve", "--addr", odd, "--max-memory", "16mb", "--seeds", usual))
+			start(t, command(t, []string{secret, "RINGCACHE_PASSWORD=another-password"}, "serve", "--addr", odd, "--max-memory", "16mb", "--seeds", usual))
+			if password == "" { // it could not have joined without one
+				runTo(t, exitOK, command(t, nil, "redis-cli", "-u", "redis://default:another-password@"+odd, "config", "set", "requirepass", ""))
+			}
 
 			_, stderr := run("cluster wait --healthy --nodes 2 --addr " + usual)
 			contains(t, stderr, "warning:", "password")
@@ -46,4 +49,14 @@ func TestMemberWithAnotherPasswordOrNoneIsCritical(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNodeWithoutThePasswordIsToldWhatToDo(t *testing.T) {
+	base := freePorts(t, 2)
+	const secret = "RINGCACHE_CLUSTER_SECRET=sixteen-bytes-or-more"
+
+	start(t, command(t, []string{secret, "RINGCACHE_PASSWORD=the-password"}, "serve", "--addr", devAddr(base), "--max-memory", "16mb"))
+
+	_, stderr := runTo(t, exitStart, command(t, []string{secret}, "serve", "--addr", devAddr(base+1), "--max-memory", "16mb", "--seeds", devAddr(base)))
+	contains(t, stderr, devAddr(base)+" has a password, and this node has none", "RINGCACHE_PASSWORD")
 }

@@ -307,3 +307,18 @@ func TestRestartInPlaceLostKeysInSilence(t *testing.T) {
 	n.configure("max-value: 4kb")
 	contains(t, n.restart(exitOK, "--force"), "lost about 1 of its 2 keys")
 }
+
+func TestRestartInPlaceWithoutThePasswordIsRefused(t *testing.T) {
+	base := freePorts(t, 2)
+	const secret = "cluster-secret: the secret of all members"
+
+	first := newInstalled(t, base, secret, "password: sesame").start()
+	last := newInstalled(t, base+1, secret, "seeds: "+first.addr)
+	last.configure("password: sesame")
+	last.start()
+	clusterCmd(t, first.addr, "wait", "--healthy", "--nodes", "2", "--password", "sesame")
+
+	last.configure()
+	_, stderr := runTo(t, exitFailed, command(t, nil, "cluster", "restart", last.addr, "--addr", first.addr, "--password", "sesame"))
+	contains(t, stderr, "it would have no password")
+}

@@ -8,7 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
 
-// Members prove the cluster secret to each other, so one with another password, or none, joins and seems well to them.
+// Members prove the cluster secret to each other, so one with another password, or one that has lost its own, seems well to them.
 
 // The rules about passwords.
 const (

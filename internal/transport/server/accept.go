@@ -73,7 +73,9 @@ func (s *Server) admit(a arrival) {
 		return
 	}
 	c := newSession(s, a)
-	c.stranger = stranger
+	if stranger {
+		c.confined = asStranger
+	}
 	s.mu.Lock()
 	over := int64(len(s.sessions)-s.peers) - s.maxClients.Load() + 1 // if accepted
 	switch perAddress := s.o.MaxClientsPerAddress; {

@@ -159,7 +159,7 @@ func (s *Session) authDeadline() time.Time {
 // authTimedOut handles a session that has missed authDeadline. It reports whether there is a last
 // reply to send.
 func (s *Session) authTimedOut() bool {
-	if s.stranger && !s.surplus {
+	if (s.confined == asStranger) && !s.surplus {
 		s.deny()
 		return true
 	}

@@ -76,7 +76,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 			next, taken, err := s.parser.Next(in[n:], s.limits.Load())
 			size = taken
 			switch {
-			case (err != nil) && s.stranger:
+			case (err != nil) && (s.confined == asStranger):
 				s.beginCommand()
 				s.deny()
 			case err != nil:
@@ -136,7 +136,7 @@ func (s *Session) beginCommand() {
 // nil for an unknown command.
 func (s *Session) dispatch(args [][]byte) *command.Command {
 	cmd := command.Lookup(args[0])
-	if s.stranger && ((cmd == nil) || ((cmd.ID != command.RCHello) && (cmd.ID != command.RCAuth))) {
+	if (s.confined == asStranger) && ((cmd == nil) || ((cmd.ID != command.RCHello) && (cmd.ID != command.RCAuth))) {
 		s.deny()
 		return nil
 	}
@@ -169,7 +169,7 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 		s.w.Error(errMaxClients)
 		s.srv.counters.rejected.Add(1)
 		s.closing = true
-	case s.twin && cmd.ID != command.RCLink && cmd.ID != command.Ping:
+	case s.confined == asTwin && cmd.ID != command.RCLink && cmd.ID != command.Ping:
 		s.w.Error("NOPERM the link secret opens nothing but the cluster link")
 	case !s.authed && !s.peer && !cmd.Flags.Has(command.NoAuth):
 		s.w.Error("NOAUTH Authentication required.")

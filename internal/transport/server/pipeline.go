@@ -107,7 +107,7 @@ func (s *Session) executeBatch(in []byte) (n int) {
 // ordinary reports whether nothing in the session's state makes dispatch refuse, queue or delay a
 // command on a key, or gives endCommand more to do than counting it.
 func (s *Session) ordinary() bool {
-	return s.trusted() && !s.twin && !s.Restricted() && !s.stale && s.multi == nil && s.subs == nil && len(s.refused) == 0 &&
+	return s.trusted() && s.confined == unconfined && !s.Restricted() && !s.stale && s.multi == nil && s.subs == nil && len(s.refused) == 0 &&
 		!s.replyOff && !s.skipNext && !s.caching && s.nextReading == 0 && s.replicaAge == 0 && s.outbox.Load() == nil && s.doubt.Load() == nil &&
 		!s.srv.pause.active.Load() && s.srv.monitors.n.Load() == 0
 }

@@ -62,8 +62,8 @@ func (s *Session) deny() {
 // Welcome says that a client has proved the cluster secret. It is then treated as one of this machine, and no more:
 // if the default user has a password, the client still has to log in.
 func (s *Session) Welcome() {
-	if s.stranger {
-		s.stranger = false
+	if s.confined == asStranger {
+		s.confined = unconfined
 		s.setAuthed(s.srv.openDefault())
 	}
 }

@@ -17,6 +17,15 @@ const (
 	stopCut          // at once
 )
 
+// confinement restricts a session to a few commands, whatever its user may do.
+type confinement uint8
+
+const (
+	unconfined confinement = iota
+	asStranger             // it may only prove a secret: protected.go
+	asTwin                 // a peer from another cluster
+)
+
 // Session is one accepted connection. Unless they say otherwise, its methods may be called only by
 // the goroutine that drives it.
 type Session struct {
@@ -41,7 +50,7 @@ type Session struct {
 
 	authed   bool
 	peer     bool
-	twin     bool // a peer from another cluster
+	confined confinement
 	surplus  bool // accepted for a peer beyond MaxClients
 	closing  bool // close after the replies were flushed
 	skip     bool // the reply of the current command is dropped
@@ -78,14 +87,12 @@ type Session struct {
 
 	earlier uint16 // commands of the passes before; wraps
 
-	lone loneCommand
-
 	doubt     atomic.Pointer[doubt] // nil unless its bytes may have waited: late.go
 	cameAwake bool                  // it connected just after a standstill; under the mutex of the server
 	probed    bool                  // the kernel probes its client often; owned by watchReach
 
-	replicaAge uint16 // of the next command, see ReplicaAge; owned by the goroutine that drives the session
-	stranger   bool   // it may only prove a secret, see protected.go; owned likewise
+	replicaAge uint16      // of the next command, see ReplicaAge; owned by the goroutine that drives the session
+	lone       loneCommand // owned likewise
 
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
@@ -140,7 +147,7 @@ func (s *Session) prepare() {
 	s.since = s.Age()
 	s.preAuthOutput = 0
 	s.user.Store(s.srv.users.Default())
-	s.setAuthed(s.srv.openDefault() && !s.stranger)
+	s.setAuthed(s.srv.openDefault() && (s.confined != asStranger))
 }
 
 func (s *Session) setAuthed(ok bool) {
@@ -230,7 +237,7 @@ func (s *Session) SetPeer(peer bool) {
 // SetTwin marks the session, for good, as that of a node of a linked cluster: a peer that may send
 // nothing but RC.LINK and PING.
 func (s *Session) SetTwin() {
-	s.twin = true
+	s.confined = asTwin
 	s.SetPeer(true)
 }
 
