@@ -24,9 +24,10 @@ var ErrReplaced = errors.New("no answer, and the cluster has replaced the node")
 // write would have waited behind the unanswered calls anyway.
 const holdWritesAfter = 50 * time.Millisecond
 
-// holdsBack reports whether a call should wait until the node answers or is replaced.
+// holdsBack reports whether a call should wait until the node answers or is replaced. A connection aside
+// is silent by design, while its node looks for a script.
 func (w *wire) holdsBack(c *Call) bool {
-	return (w.silent >= holdWritesAfter) && !c.Read && (w.p.o.Router != nil)
+	return (w.silent >= holdWritesAfter) && !c.Read && (w.p.o.Router != nil) && !w.p.isAside
 }
 
 // dialIsSlow reports whether a dial has gone unanswered for a longSilence.
