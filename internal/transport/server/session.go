@@ -122,7 +122,6 @@ type profile struct {
 	signsOff                  bool
 	scriptsAside, sumsFeeds   bool
 	noEvict                   bool
-	ownerOnlyProxy            string // see OwnerOnlyProxies
 }
 
 var emptyProfile = profile{proto: 2}
