@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
@@ -32,7 +33,7 @@ func TestScanKeysAndFlushAllSkippedNodes(t *testing.T) {
 	seed := f.addrs()[0]
 	clients := map[string]sweep{
 		"go-redis":          goRedisSweep(t, &redis.ClusterOptions{Addrs: []string{seed}}),
-		"nameless go-redis": goRedisSweep(t, &redis.ClusterOptions{Addrs: []string{seed}, DisableIdentity: true, Protocol: 2}),
+		"nameless go-redis": goRedisSweep(t, &redis.ClusterOptions{Addrs: []string{seed}, DisableIdentity: true, Protocol: 2, ClusterStateReloadInterval: time.Second}),
 		"rueidis":           rueidisSweep(t, seed),
 		"redis-py":          scriptSweep(t, python, "testdata/sweep.py", seed),
 		"ioredis":           scriptSweep(t, "node", "testdata/sweep.js", module, seed),
@@ -97,7 +98,10 @@ func goRedisSweep(t *testing.T, o *redis.ClusterOptions) sweep {
 	t.Cleanup(func() { c.Close() })
 
 	return func() (int64, int64, error) {
-		if err := storeSwept(func(key string) error { return c.Set(t.Context(), key, "v", 0).Err() }); err != nil {
+		readAndWrite := func(key string) error { // only a read can carry the word of a crash
+			return errors.Join(c.Exists(t.Context(), key).Err(), c.Set(t.Context(), key, "v", 0).Err())
+		}
+		if err := storeSwept(readAndWrite); err != nil {
 			return 0, 0, err
 		}
 

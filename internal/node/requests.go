@@ -23,7 +23,7 @@ func (n wiring) openDispatcher() service.Service {
 	n.Dispatcher = dispatch.New(n.ctx, dispatch.Parts{
 		Engine:   n.eng,
 		Clock:    n.clock,
-		Settings: dispatch.Settings{Single: n.o.Single, Databases: n.o.Databases, KeepsCopies: n.o.KeepsCopies(), RefreshHints: n.o.RefreshHints},
+		Settings: dispatch.Settings{Single: n.o.Single, Databases: n.o.Databases, RefreshHints: n.o.RefreshHints},
 		Env:      dispatch.Env{Scripts: n.o.Scripts, ScriptHost: &n.scriptHost, Messages: scriptMessages{n.Node}, Fields: n.fields},
 		Guards: dispatch.Guards{
 			Stopping:       n.control.Frozen,

@@ -352,7 +352,7 @@ func (m *moveTest) get(slot uint16, key string) string {
 		untouched := tx.Untouched([]byte(key))
 		tx.Unlock()
 		if untouched {
-			m.transfers[0].Pull(w, [][]byte{[]byte(key)}, 0)
+			m.transfers[0].Pull(w, [][]byte{[]byte(key)}, time.Second)
 		}
 	}
 	v, _, err := m.to.Get(slot, []byte(key), nil)

@@ -50,7 +50,12 @@ func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64)
 		return false
 	}
 
-	pass := s.askForPass()
+	// The goroutine that makes passes begins with the first feeds. Without feeds, nothing is on its way.
+	pass := uint64(0)
+	if s.feeds.Load() != nil {
+		pass = s.askForPass()
+	}
+
 	goals := map[*target]uint64{}
 	for {
 		moved := s.moved.Changed()

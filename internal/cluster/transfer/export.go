@@ -220,7 +220,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 		t.refuse(w, slot)
 	}
 	if win := t.Window(uint16(slot)); win != nil && len(coming) > 0 {
-		win.ask(coming, true)
+		win.ask(coming)
 	}
 	return nil
 }
@@ -414,9 +414,7 @@ type importer struct {
 	answer    []byte
 
 	// Also under answering:
-	packer      packer
-	surveyed    int // slots, when onlyStrings was found out
-	onlyStrings bool
+	packer packer
 }
 
 // beginExport exports a slot; l is nil if its entries are given.

@@ -121,7 +121,7 @@ func (t *Transfer) mostBytes() int {
 
 // answer makes a batch, which is valid until the next.
 func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
-	r := report{allowance: p.t.allowance(), onlyStrings: p.t.onlyStrings(g), made: p.t.eng.Now(), boot: p.t.o.Boot}
+	r := report{allowance: p.t.allowance(), made: p.t.eng.Now(), boot: p.t.o.Boot}
 	began := time.Now()
 	p.looks = max(p.keys, busyKeys) * looksPerKey
 	p.looked = 0
@@ -298,19 +298,4 @@ func (t *Transfer) hotGiven(to handoff.Peer, slot uint16) {
 	if g := t.importers[to]; g != nil {
 		g.hot.Remove(slot)
 	}
-}
-
-// onlyStrings tells whether no collection can be among the slots that are exported to g. Asking the
-// engine takes every shard's lock, so that happens only when slots have been added. g.answering is held.
-func (t *Transfer) onlyStrings(g *importer) bool {
-	t.mu.Lock()
-	slots := g.slots
-	t.mu.Unlock()
-
-	if slots != g.surveyed {
-		g.surveyed = slots
-		g.onlyStrings = !t.Open() && !t.eng.HasExtended()
-	}
-
-	return g.onlyStrings
 }

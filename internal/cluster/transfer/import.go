@@ -20,26 +20,20 @@ import (
 
 // Limits of fetching keys for requests.
 const (
-	// pullWait is how long a request that can do without them waits for its keys.
-	pullWait = 10 * time.Millisecond
-	// requestWait is the same for a read that its client repeats, which holds up nobody.
-	requestWait = 25 * time.Millisecond
+	// maxLag is the most that one answer counts for in the average of its source.
+	maxLag = 10 * slowAnswer
 	// A source is slow whose answers take slowAnswer on average: as long as a client pauses
 	// before it repeats a command.
 	slowAnswer = time.Millisecond
 	// flightTimeout is how long an answer may come late and still be of use.
 	flightTimeout = timing.Answer
-	// maxFlights bounds the keys of one slot that are under way; beyond it a key
-	// counts as absent.
+	// maxFlights bounds the keys of one slot that are under way; beyond it a request
+	// has to ask again.
 	maxFlights = 4096
 	// maxTake is the most keys of one call.
 	maxTake = 256
 	// laterWait is the pause before keys are asked for again that could not be had.
 	laterWait = 2 * time.Millisecond
-	// A source that has let requests wait in vain for muteAfter, and answered
-	// nothing, is left alone for muteFor.
-	muteAfter = 200 * time.Millisecond
-	muteFor   = 100 * time.Millisecond
 )
 
 // Window is the import window of a slot: it is served here, but some of its keys may still be
@@ -56,9 +50,8 @@ type Window struct {
 	listsFrom int64  // the keys that were changed since it opened are listed with this time or a later one
 	rescueAsk uint64 // if From is a backup: the Ask that has offered it, which From does not name
 
-	tier        engine.Tier // of what the source sends next; only the source's goroutine changes it
-	onlyStrings atomic.Bool // the source has said that it has no collection
-	shared      atomic.Bool // the slot has several sources: queue.go
+	tier   engine.Tier // of what the source sends next; only the source's goroutine changes it
+	shared atomic.Bool // the slot has several sources: queue.go
 
 	pulled atomic.Int32 // keys that requests have sent for, until they are added to demand
 	demand int32        // under Transfer.mu: demand.go
@@ -92,14 +85,13 @@ type flight struct {
 
 // join returns the flights of keys; those of them that are new, fresh, have to be
 // sent.
-func (w *Window) join(keys [][]byte, firm bool) (all, fresh []*flight) {
-	muted := !firm && w.src.muted()
+func (w *Window) join(keys [][]byte) (all, fresh []*flight) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, k := range keys {
 		f := w.flights[string(k)]
 		if f == nil {
-			if muted || w.drained || len(w.flights) >= maxFlights {
+			if w.drained || len(w.flights) >= maxFlights {
 				continue
 			}
 			f = &flight{slices.Clone(k), make(chan struct{}), time.Now()}
@@ -137,8 +129,8 @@ func (w *Window) drain(refused bool) {
 }
 
 // ask sends for the keys that are not under way yet, and returns the flights of all.
-func (w *Window) ask(keys [][]byte, firm bool) []*flight {
-	all, fresh := w.join(keys, firm)
+func (w *Window) ask(keys [][]byte) []*flight {
+	all, fresh := w.join(keys)
 	if len(fresh) > 0 {
 		w.t.figures.pulls.Add(1)
 		w.pulled.Add(int32(len(fresh)))
@@ -153,44 +145,31 @@ func (w *Window) ask(keys [][]byte, firm bool) []*flight {
 }
 
 // Pull takes keys, which are borrowed, from the source of a window and waits for them, for
-// wait at most; 0 is pullWait, or not at all while the source is silent. No hold may be held.
+// wait at most. No hold may be held.
 // What comes later is added all the same, if the key is still untouched then.
 func (t *Transfer) Pull(w *Window, keys [][]byte, wait time.Duration) {
-	all := w.ask(keys, wait > 0)
+	all := w.ask(keys)
 	if len(all) == 0 {
 		return
 	}
-	timer := time.NewTimer(cmp.Or(wait, pullWait))
+	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	for _, f := range all {
 		select {
 		case <-f.done:
 		case <-timer.C:
 			t.figures.timeouts.Add(1)
-			w.src.timedOut()
+			w.src.silent.Store(true)
 			return
 		}
 	}
 }
 
-// Request is Pull without the wait. It tells whether a read should still hope for the keys.
-func (t *Transfer) Request(w *Window, keys [][]byte, firm bool) bool {
-	all := w.ask(keys, firm)
-	if slices.ContainsFunc(all, func(f *flight) bool { return time.Since(f.sent) > requestWait }) {
-		t.figures.timeouts.Add(1)
-		w.src.timedOut()
-		return false
-	}
-	return len(all) > 0
-}
-
-// MayBringCollections is false once it is known that all keys still to come are strings. It takes no lock.
-func (w *Window) MayBringCollections() bool {
-	return !w.onlyStrings.Load() || w.shared.Load()
-}
+// Request is Pull without the wait.
+func (t *Transfer) Request(w *Window, keys [][]byte) { w.ask(keys) }
 
 // Slow tells whether waiting for the source takes longer than repeating a command.
-func (w *Window) Slow() bool { return w.src.lag.Load() > int64(slowAnswer) || w.src.silent.Load() != 0 }
+func (w *Window) Slow() bool { return w.src.lag.Load() > int64(slowAnswer) || w.src.silent.Load() }
 
 // fetch asks the source for keys and adds what it gives.
 func (t *Transfer) fetch(w *Window, fs []*flight) {
@@ -214,7 +193,7 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 		}
 	case err != nil:
 		t.figures.failures.Add(1)
-		w.src.mute()
+		w.src.silent.Store(true)
 	case len(got.unanswered) == 0:
 		t.figures.misses.Add(uint64(len(got.absent)))
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -89,4 +90,4 @@ func (t *Transfer) serveList(by handoff.Peer, f form, args [][]byte, w *resp.Wri
 }
 
 // ListTimeout is how long List should wait for previous owners.
-const ListTimeout = muteAfter
+const ListTimeout = 200 * time.Millisecond

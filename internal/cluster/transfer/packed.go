@@ -42,12 +42,11 @@ type slotBatch struct {
 
 // report is what a giver says about itself with every batch, in this order.
 type report struct {
-	work        time.Duration // that the batch took it; sent in µs
-	looked      int           // at so many entries
-	allowance                 // the share is sent in thousandths
-	onlyStrings bool          // it has no collection
-	made        int64         // by its engine's clock, before it read any TTL; 0: its release does not say
-	boot        uint64        // of its process: successor.go; 0 likewise
+	work      time.Duration // that the batch took it; sent in µs
+	looked    int           // at so many entries
+	allowance               // the share is sent in thousandths
+	made      int64         // by its engine's clock, before it read any TTL; 0: its release does not say
+	boot      uint64        // of its process: successor.go; 0 likewise
 }
 
 const (
@@ -64,7 +63,7 @@ func (r report) write(w *resp.Writer) {
 	w.Int(int64(math.Ceil(r.share * 1000)))
 	w.Int(int64(r.needed))
 	w.Int(flags[r.idle])
-	w.Int(flags[r.onlyStrings])
+	w.Int(0) // unused; the fields are known by their places
 	w.Int(r.made)
 	w.Int(int64(r.boot))
 }
@@ -77,10 +76,9 @@ func parseBatch(v resp.Value) (b batch, err error) {
 
 	r := v.Elems[0].Elems
 	b.report = report{
-		work:        time.Duration(r[0].Int) * time.Microsecond,
-		looked:      int(r[1].Int),
-		allowance:   allowance{share: float64(max(r[2].Int, 1)) / 1000, needed: float64(r[3].Int), idle: r[4].Int != 0},
-		onlyStrings: r[5].Int != 0,
+		work:      time.Duration(r[0].Int) * time.Microsecond,
+		looked:    int(r[1].Int),
+		allowance: allowance{share: float64(max(r[2].Int, 1)) / 1000, needed: float64(r[3].Int), idle: r[4].Int != 0},
 	}
 	if len(r) > reportFields {
 		b.report.made = r[reportFields].Int
@@ -106,7 +104,6 @@ func parseBatch(v resp.Value) (b batch, err error) {
 // parseTakeMany reads the reply to RC.TAKEMANY. Such a source knows no tiers: what follows a slot's first keys is cold.
 func parseTakeMany(v resp.Value, f form) (b batch, err error) {
 	width := 1 + int(f)
-	b.report.onlyStrings = f != withType
 
 	for _, slot := range v.Elems {
 		e := slot.Elems

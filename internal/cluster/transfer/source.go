@@ -56,8 +56,7 @@ type source struct {
 	speed       meter
 
 	lag    atomic.Int64 // smoothed time that a request waits for it, ns
-	silent atomic.Int64 // since when requests have waited in vain, unix nanoseconds; 0: they have not
-	until  atomic.Int64 // it is left alone until then
+	silent atomic.Bool  // a request has waited in vain since its last answer
 
 	unknown atomic.Int32 // how many of the latest forms its release does not know
 }
@@ -123,30 +122,12 @@ func (s *source) remove(w *Window, tell bool) {
 	s.wake.Notify()
 }
 
-// muted says that requests should not wait for the source at the moment.
-func (s *source) muted() bool {
-	return s.silent.Load() != 0 && time.Now().UnixNano() < s.until.Load()
-}
-
 // answered notes that the source is there.
 func (s *source) answered(took time.Duration) {
-	s.lag.Add((int64(min(took, pullWait)) - s.lag.Load()) / 8)
-	if s.silent.Load() != 0 {
-		s.silent.Store(0)
+	s.lag.Add((int64(min(took, maxLag)) - s.lag.Load()) / 8)
+	if s.silent.Load() {
+		s.silent.Store(false)
 	}
-}
-
-// timedOut notes that a request has waited for nothing.
-func (s *source) timedOut() {
-	now := time.Now()
-	if !s.silent.CompareAndSwap(0, now.Add(-pullWait).UnixNano()) && now.UnixNano()-s.silent.Load() >= int64(muteAfter) {
-		s.mute()
-	}
-}
-
-func (s *source) mute() {
-	s.silent.CompareAndSwap(0, time.Now().UnixNano())
-	s.until.Store(time.Now().Add(muteFor).UnixNano())
 }
 
 // run fetches until no window is left.

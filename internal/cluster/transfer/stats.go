@@ -46,8 +46,8 @@ type counters struct {
 type Figures struct {
 	Windows, Exported int // open now
 	HotExported       int // the exported slots whose hot keys have not been fetched
-	// Pulls are requests that waited for a source, Timeouts those that went on
-	// without; Pulled and Missed the keys that it had and had not.
+	// Pulls are requests that waited for a source, Timeouts those that did so
+	// in vain; Pulled and Missed the keys that it had and had not.
 	Pulls, Pulled, Missed, Timeouts, Failures uint64
 	Moved, MovedBytes                         uint64 // taken in the background
 	Given, GivenBytes                         uint64

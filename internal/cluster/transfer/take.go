@@ -52,7 +52,6 @@ func (s *source) fetch(work []*Window, p *pace) (r round, large []begun, err err
 
 	advanced := r.keys+r.giver.looked > 0
 	for i, slot := range got.slots {
-		work[i].onlyStrings.Store(r.giver.onlyStrings)
 		if slot.leftOut {
 			work[i].full.Store(true)
 		}

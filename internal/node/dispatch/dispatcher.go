@@ -45,7 +45,6 @@ type Dispatcher struct {
 func New(ctx context.Context, p Parts) *Dispatcher {
 	d := &Dispatcher{ctx: ctx, eng: p.Engine, clock: p.Clock, settings: p.Settings, env: p.Env,
 		guards: p.Guards, cluster: p.Cluster, observers: p.Observers, services: p.Services}
-	d.refreshHints.unsharded = d.unsharded()
 	d.spans.New = func() any { return d.eng.NewSpan(d.eng.Sharding.Slot) }
 	d.calls.New = func() any { return &exec.Call{Space: new(exec.Space)} }
 

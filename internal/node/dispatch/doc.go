@@ -38,7 +38,7 @@
 //   - The short paths spare the commonest requests a handler: get and read, which take no lock, and Pass.Set and
 //     Pass.Delete. If any guard might object, they decline, and the request takes the long way. Only getRuled applies
 //     the stampede rules itself, so that a hit under a rule stays without a lock.
-//   - A command without keys holds no slot: runKeyless, runFlush and scanWithSlots.
+//   - A command without keys holds no slot: runKeyless, runFlush, and the listings in keys.go and scan.go.
 //
 // The table in guards_test.go tries every way against every guard, and fails for a new one that it lacks.
 //

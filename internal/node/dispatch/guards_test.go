@@ -20,7 +20,6 @@ way                    | stopping | standstill | late-write | await-members | im
 GET without a lock     | reads    | x          | reads      | x             | x      | x        | reads   | x
 short path             | x        | x          | x          | x             | x      | x        | x       | x
 one slot               | x        | x          | x          | x             | x      | x        | x       | x
-repeated by a proxy    | x        | x          | x          | x             | itself | x        | x       | x
 read that has waited   | x        | x          | x          | passed        | passed | itself   | x       | x
 forwarded              | x        | x          | x          | x             | x      | shared   | x       | sender
 replica                | reads    | x          | reads      | x             | x      | owner    | reads   | x
@@ -103,7 +102,7 @@ func cells() map[string]map[string]string {
 }
 
 // shortWays are those of go test -short. Each cell starts a cluster.
-var shortWays = []string{"repeated by a proxy", "embedded Delete"}
+var shortWays = []string{"one slot", "embedded Delete"}
 
 func TestEveryWayMeetsEveryGuard(t *testing.T) {
 	keepScriptsOnTheLoop(t)

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -14,7 +13,7 @@ import (
 )
 
 // While a slot is being imported, a command first fetches those of its keys that may still be
-// at the previous owner. If no slot is, that costs one atomic load.
+// at the previous owner, and never runs without them. If no slot is, that costs one atomic load.
 
 // importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
 // the lock meanwhile. It returns the lock again, or nil and the reason.
@@ -54,7 +53,10 @@ func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcom
 		return tx, notServed
 	case r.triesAgain() && window.Slow():
 		tx.Unlock()
-		return d.deferImport(r, window, keys)
+		// Many callers share its session, which must not stand still for a round trip a key.
+		d.guards.Imports.Request(window, keys)
+		answerLate(r)
+		return nil, answered
 	case !r.mayWait:
 		tx.Unlock()
 		return nil, mustWait
@@ -89,11 +91,8 @@ func (r *request) triesAgain() bool { return r.session != nil && r.session.Tries
 // patience chooses how long a command waits in pull. A client that repeats by itself does not
 // wait long, since other commands wait behind its own.
 func (d *Dispatcher) patience(r *request) time.Duration {
-	switch {
-	case r.triesAgain():
+	if r.triesAgain() {
 		return pullRetry
-	case !d.needsKeys(r.slot, r.cmd, r.args):
-		return 0
 	}
 
 	if deadline, ok := r.ctx.Deadline(); ok {
@@ -104,8 +103,7 @@ func (d *Dispatcher) patience(r *request) time.Duration {
 }
 
 // pull fetches keys from the previous owner. It unlocks the slot meanwhile and returns the lock
-// again, or nil if the slot has moved on or the keys are late. With a timeout of 0 nothing is
-// late: a key that does not come at once counts as absent.
+// again, or nil if the slot has moved on or the keys are late.
 func (d *Dispatcher) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *engine.Txn, late bool) {
 	var end time.Time
 	for slot := tx.Slot(); tx.Window() != 0; {
@@ -128,51 +126,11 @@ func (d *Dispatcher) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (he
 			d.guards.Imports.Pull(w, keys, timeout)
 		}
 		tx, _ = d.eng.Lock(slot)
-		if tx == nil || timeout == 0 {
+		if tx == nil {
 			break
 		}
 	}
 	return tx, false
-}
-
-// deferImport keeps a slow previous owner from holding up a session that many callers share, one
-// round trip for each key. The keys are sent for, and the command is answered TRYAGAIN. One that can
-// do without them gets its lock back once it has waited long enough.
-func (d *Dispatcher) deferImport(r *request, window *transfer.Window, keys [][]byte) (*engine.Txn, outcome) {
-	firm := d.needsKeys(r.slot, r.cmd, r.args)
-	if d.guards.Imports.Request(window, keys, firm) || firm {
-		answerLate(r)
-		return nil, answered
-	}
-
-	return d.lock(r.slot, r.mayWait)
-}
-
-// decides tells whether a command acts on the absence of a key: a lock would get a second
-// holder, a counter would begin anew. A read may miss, and a deletion holds either way.
-func decides(cmd *command.Command, args [][]byte) bool {
-	return cmd.ID.Is(command.Script) || (!readOnly(cmd, args) && !cmd.ID.Is(command.Deletes))
-}
-
-// needsKeys tells whether a command must not run without its keys. Under after-crash: keep the cache has
-// what no database has, and a read that missed a login on its way here would log the user out.
-//
-// Nor is there a miss for a collection or bitmap: an absent one reads as empty, and the application acts on that.
-func (d *Dispatcher) needsKeys(slot uint16, cmd *command.Command, args [][]byte) bool {
-	return decides(cmd, args) || (readOnly(cmd, args) && (d.settings.KeepsCopies || d.mayReadCollection(slot, cmd)))
-}
-
-// mayReadCollection tells whether a read in a slot that is being imported may be about a collection.
-func (d *Dispatcher) mayReadCollection(slot uint16, cmd *command.Command) bool {
-	switch cmd.Group {
-	case "hash", "set", "sorted-set", "list", "bitmap":
-		return true
-	case "generic", "server": // EXISTS, TYPE, TTL, DUMP and MEMORY USAGE take any type
-		w := d.guards.Imports.Window(slot)
-		return w != nil && w.MayBringCollections()
-	}
-
-	return false
 }
 
 // prefetch sends for a key that a later command of a pipeline may lack, so that the commands
@@ -184,7 +142,7 @@ func (d *Dispatcher) prefetch(slot uint16, db dbkey.DB, key []byte) {
 			lacks := tx.Untouched(key)
 			tx.Unlock()
 			if lacks {
-				d.guards.Imports.Request(w, [][]byte{dbkey.Name(db, key)}, false)
+				d.guards.Imports.Request(w, [][]byte{dbkey.Name(db, key)})
 			}
 		}
 	}

@@ -3,11 +3,12 @@ package dispatch
 import (
 	"bytes"
 	"context"
+	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/glob"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -17,7 +18,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
-// Applications delete what KEYS lists, so it must not miss a key that is moving. A node lists all keys of the slots
+// KEYS, DBSIZE and RANDOMKEY must not miss a key that is moving: applications delete what KEYS lists. A node covers all keys of the slots
 // that it serves, also those that are still at a previous owner. A proxy checks that each slot was served by some node.
 
 const (
@@ -49,31 +50,12 @@ func (d *Dispatcher) writeServedSlots(w *resp.Writer) {
 
 // keysWhileImporting is KEYS. It looks in the direction in which keys travel, so none slips through.
 func (d *Dispatcher) keysWhileImporting(r *request) {
-	coming := comingKeys{imports: d.guards.Imports, db: r.db, pattern: r.args[1], keys: map[string]struct{}{}}
-	slots := make(chan uint16)
-	ctx, cancel := context.WithCancel(r.ctx)
-	defer cancel()
-
-	var wg sync.WaitGroup
-	for range listedAtOnce {
-		wg.Go(func() { // ends with slots
-			for slot := range slots {
-				if !coming.list(ctx, slot) {
-					cancel()
-				}
-			}
-		})
-	}
-	for slot := range uint16(ring.Slots) {
-		if d.importing(slot) && d.eng.Serving(slot) {
-			slots <- slot
-		}
-	}
-	close(slots)
-	wg.Wait()
-
-	if coming.refusal != "" {
-		r.w.Error(coming.refusal)
+	coming := comingKeys{db: r.db, pattern: r.args[1], keys: map[string]struct{}{}}
+	listed := d.listSlots(r, d.importedSlots(), func(ctx context.Context, slot uint16) bool {
+		names, err := d.guards.Imports.Coming(ctx, slot)
+		return (err == nil) && coming.add(names)
+	})
+	if !listed {
 		return
 	}
 
@@ -82,37 +64,155 @@ func (d *Dispatcher) keysWhileImporting(r *request) {
 	coming.addTo(r.w, mark)
 }
 
-// comingKeys collects the keys that match a pattern, and are still at previous owners.
-type comingKeys struct {
-	imports *transfer.Transfer
-	db      dbkey.DB
-	pattern []byte
+// countWhileImporting is DBSIZE. A key may be here and at its previous owner at once, so only the names give the number.
+func (d *Dispatcher) countWhileImporting(r *request) {
+	db := r.db // a goroutine that saw r would move every request to the heap
 
-	mu      sync.Mutex
-	keys    map[string]struct{}
-	bytes   int
-	refusal string // the reply, if some slot could not be listed
+	var count atomic.Int64
+	var imported []uint16
+
+	for slot := range uint16(ring.Slots) {
+		switch {
+		case !d.eng.Serving(slot):
+		case d.importing(slot):
+			imported = append(imported, slot)
+		default:
+			count.Add(d.eng.CountInSlot(db, slot))
+		}
+	}
+
+	listed := d.listSlots(r, imported, func(ctx context.Context, slot uint16) bool {
+		if !d.importing(slot) { // it may be too large for a list
+			count.Add(d.eng.CountInSlot(db, slot))
+			return true
+		}
+
+		keys, err := d.keysOfSlot(ctx, db, slot)
+		count.Add(int64(len(keys)))
+		return err == nil
+	})
+	if listed {
+		r.w.Int(count.Load())
+	}
 }
 
-// list adds the keys of a slot. If they are too many, or their owner is silent, it waits a while for the import to end.
-func (c *comingKeys) list(ctx context.Context, slot uint16) bool {
+// randomKeyWhileImporting is RANDOMKEY. It turns to the previous owners only if no key has arrived yet.
+func (d *Dispatcher) randomKeyWhileImporting(r *request) {
+	db := r.db // a goroutine that saw r would move every request to the heap
+	imported := d.importedSlots()
+
+	mark := len(r.w.Buf)
+	d.run(r, nil)
+	if reply := string(r.w.Buf[mark:]); (reply != "_\r\n") && (reply != "$-1\r\n") {
+		return
+	}
+	r.w.Buf = r.w.Buf[:mark]
+
+	var found atomic.Pointer[[]byte]
+	rand.Shuffle(len(imported), func(i, j int) { imported[i], imported[j] = imported[j], imported[i] })
+	listed := d.listSlots(r, imported, func(ctx context.Context, slot uint16) bool {
+		if found.Load() != nil {
+			return true
+		}
+
+		keys, err := d.keysOfSlot(ctx, db, slot)
+		if len(keys) > 0 {
+			found.Store(&keys[rand.IntN(len(keys))])
+		}
+		return err == nil
+	})
+
+	switch key := found.Load(); {
+	case !listed:
+	case key != nil:
+		r.w.Bulk(*key)
+	default:
+		r.w.Null()
+	}
+}
+
+// keysOfSlot returns those of one database, wherever they are.
+func (d *Dispatcher) keysOfSlot(ctx context.Context, db dbkey.DB, slot uint16) (keys [][]byte, _ error) {
+	names, err := d.guards.Imports.List(ctx, slot)
+	for _, name := range names {
+		if in, key := dbkey.Split([]byte(name)); in == db {
+			keys = append(keys, key)
+		}
+	}
+
+	return keys, err
+}
+
+// importedSlots returns the served slots that may have keys at previous owners.
+func (d *Dispatcher) importedSlots() (slots []uint16) {
+	for slot := range uint16(ring.Slots) {
+		if d.importing(slot) && d.eng.Serving(slot) {
+			slots = append(slots, slot)
+		}
+	}
+
+	return slots
+}
+
+// listSlots calls list for each slot, on several goroutines. If list fails, because the keys are too many or their
+// owner is silent, it is repeated for a while, in which the import may end. After that the request is refused.
+func (d *Dispatcher) listSlots(r *request, slots []uint16, list func(context.Context, uint16) bool) (listed bool) {
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+
+	var refusal atomic.Pointer[string]
+	work := make(chan uint16)
+	var wg sync.WaitGroup
+	for range listedAtOnce {
+		wg.Go(func() { // ends with work
+			for slot := range work {
+				if !listPatiently(ctx, slot, list) {
+					refusal.CompareAndSwap(nil, new(cannotList(slot)))
+					cancel()
+				}
+			}
+		})
+	}
+	for _, slot := range slots {
+		work <- slot
+	}
+	close(work)
+	wg.Wait()
+
+	if text := refusal.Load(); text != nil {
+		r.w.Error(*text)
+		return false
+	}
+
+	return true
+}
+
+func listPatiently(ctx context.Context, slot uint16, list func(context.Context, uint16) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, ServeWait)
 	defer cancel()
 
 	for ctx.Err() == nil {
-		if names, err := c.imports.Coming(ctx, slot); err == nil && c.add(names) {
+		if list(ctx, slot) {
 			return true
 		}
 		await.Sleep(ctx, relistAfter)
 	}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.refusal == "" {
-		c.refusal = "TRYAGAIN slot " + strconv.Itoa(int(slot)) + " has moved and its keys cannot be listed yet; repeat the command"
-	}
-
 	return false
+}
+
+func cannotList(slot uint16) string {
+	return "TRYAGAIN slot " + strconv.Itoa(int(slot)) + " has moved and its keys cannot be listed yet; repeat the command"
+}
+
+// comingKeys collects the keys that match a pattern, and are still at previous owners.
+type comingKeys struct {
+	db      dbkey.DB
+	pattern []byte
+
+	mu    sync.Mutex
+	keys  map[string]struct{}
+	bytes int
 }
 
 // add takes all names that match, or none.

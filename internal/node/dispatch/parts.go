@@ -42,7 +42,6 @@ type Parts struct {
 type Settings struct {
 	Single       bool
 	Databases    int
-	KeepsCopies  bool // after-crash is keep
 	RefreshHints string
 }
 

@@ -1,25 +1,27 @@
 package dispatch
 
 import (
-	"fmt"
 	"net"
 	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"unicode"
 
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 )
 
-// refreshHints make clients reload their slot table after an owner has died. Some, such as
-// go-redis, reload it only on MOVED or once a minute, and a dead node sends no MOVED. So every
-// session that is older than the death gets one MOVED to this same node, and the client repeats the
-// command here. Hints to one host are spaced out, because the repetition may arrive on another
-// session and clients follow only a few redirects.
+// refreshHints make clients reload their slot table after an owner has died. go-redis reloads it
+// only on MOVED or once a minute, and a dead node sends no MOVED. So a session that is older than
+// the death gets one MOVED to this same node, and the client repeats the command here.
+//
+// A client repeats only the refused command. If a later one has run meanwhile, the two have changed
+// places: INCR and EXPIRE would leave a counter without a TTL. So a hint goes only to a read that
+// has arrived alone, from a client that sends nothing behind it before the answer.
+//
+// Hints to one host are spaced out, because the repetition may arrive on another session and
+// clients follow only a few redirects.
 type refreshHints struct {
-	unsharded bool // never changes
-
 	round atomic.Uint64 // deaths so far
 	last  atomic.Uint64 // ID of the newest session at the last death
 
@@ -40,7 +42,11 @@ func (g *refreshHints) begin(last uint64) {
 }
 
 // OwnerDied makes the sessions up to an ID reload their slot tables.
-func (d *Dispatcher) OwnerDied(lastSession uint64) { d.refreshHints.begin(lastSession) }
+func (d *Dispatcher) OwnerDied(lastSession uint64) {
+	if d.settings.RefreshHints != setting.HintsOff {
+		d.refreshHints.begin(lastSession)
+	}
+}
 
 // due reports whether the host may get a hint now, and records it if so.
 func (g *refreshHints) due(from net.Addr, now int64) bool {
@@ -57,73 +63,38 @@ func (g *refreshHints) due(from net.Addr, now int64) bool {
 	return true
 }
 
-// owes reports whether a session has yet to get the hint of the latest round. Rounds never end, since a session may
+// owes reports whether a command should carry the hint of the latest round. Rounds never end, since a session may
 // be idle for hours. So whatever makes way for a hint must ask this, or one death would slow the node for good.
-func (g *refreshHints) owes(s Session) bool { return g.round.Load() != 0 && g.owesSession(s) }
+func (g *refreshHints) owes(s Session, cmd *command.Command) bool {
+	return (g.round.Load() != 0) && g.owesSession(s, cmd)
+}
 
-func (g *refreshHints) owesSession(s Session) bool {
-	if s == nil || (s.ID() > g.last.Load() && !g.asksFormerReplica(s)) {
+func (g *refreshHints) owesSession(s Session, cmd *command.Command) bool {
+	if (s == nil) || (s.ID() > g.last.Load()) || !s.ArrivedAlone() {
+		return false
+	}
+	if !cmd.Flags.Has(command.ReadOnly) || cmd.ID.Is(command.Script) {
 		return false
 	}
 	if st := stateOf(s); st != nil && (st.hinted >= g.round.Load() || st.watch.Keys() > 0) {
 		return false // a client that changes its connection would lose its watches
 	}
-	if !IsClient(s) {
-		return false // a peer hears of Views by gossip
-	}
 
-	// StackExchange.Redis would reconnect, and fail its commands in flight.
-	return !strings.HasPrefix(s.Library(), "SE.Redis")
+	return IsClient(s) && takesHints(s)
 }
 
-// asksFormerReplica tells whether an SDK has come here for a copy, and so may not know that this node is the primary now. Those
-// up to release 0.2.0 ask only owners and seeds for a table, which in an unsharded cluster can all be the one dead node.
-func (g *refreshHints) asksFormerReplica(s Session) bool {
-	return g.unsharded && s.TriesAgain() && s.ReadOnly()
-}
-
-// withholdsHint applies the setting refresh-hints to the sender of a request.
+// takesHints tells whether a hint helps a client, and cannot reorder its commands. go-redis lends a connection to one
+// caller at a time. A proxy has asked that the commands behind a refused one be refused too.
 //
-// Before version 7.2, redis-py takes the node that sends a MOVED for a replica from then on, and leaves it out of SCAN
-// and FLUSHALL; so does its fork valkey-py. Up to version 4 it has no name and no greeting, and neither has go-redis
-// up to 8. But go-redis writes its commands in small letters, and redis-py in capitals.
-func (d *Dispatcher) withholdsHint(r *request) bool {
-	library := r.session.Library()
-
-	switch {
-	case d.settings.RefreshHints == setting.HintsOff:
-		return true
-	case r.session.TriesAgain(): // the SDK or the proxy
-		return false
-	case library == "":
-		return unicode.IsUpper(rune(r.args[0][0]))
-	case strings.Contains(library, "valkey-py"):
-		return true
-	}
-
-	return strings.Contains(library, "redis-py") && !redisPyTakesHints(r.session.LibraryVersion())
-}
-
-// redisPyTakesHints tells whether a lib-ver of redis-py is 7.2 or later.
-func redisPyTakesHints(version string) bool {
-	// What any version reports that cannot find its package's metadata, as in a bundled program.
-	const unknown = "99.99.99"
-
-	var major, minor int
-	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil || version == unknown {
-		return false
-	}
-
-	return major > 7 || (major == 7 && minor >= 2)
+// Most other clients share a connection among callers, so a later command may be on the wire already. They reload
+// their table when a connection breaks. Some are even harmed: redis-py before 7.2 takes the sender for a replica.
+func takesHints(s Session) bool {
+	return strings.HasPrefix(s.Library(), "go-redis") || IsProxy(s)
 }
 
 // hintRefresh answers a request for one of this node's slots with MOVED, for a session that is owed a hint.
 func (d *Dispatcher) hintRefresh(r *request) bool {
 	s, slot, round := r.session, r.slot, d.refreshHints.round.Load()
-	if d.withholdsHint(r) {
-		openState(s).hinted = round
-		return false
-	}
 
 	p := d.cluster.Routes()
 	owner := p.View.Owner(slot)

@@ -32,19 +32,19 @@ func TestClientsHearOfADeadOwner(t *testing.T) {
 	if v := runAs(t, n, old, 2, "INCR", "k"); v.Int != 1 {
 		t.Fatalf("before: %q", v.Text())
 	}
-	for round := int64(1); round <= 2; round++ {
+	for range 2 {
 		n.refreshHints.begin(3)
 		if v := runAs(t, n, old, 2, "DBSIZE"); v.Int != 1 {
 			t.Errorf("without a key: %q", v.Text())
 		}
-		if v := runAs(t, n, old, 2, "INCR", "k"); v.Text() != "MOVED 7629 127.0.0.1:7001" {
+		if v := runAs(t, n, young, 2, "GET", "k"); v.Text() != "1" {
+			t.Errorf("a session that began after the death: %q", v.Text())
+		}
+		if v := runAs(t, n, old, 2, "GET", "k"); v.Text() != "MOVED 7629 127.0.0.1:7001" {
 			t.Errorf("the first command: %q", v.Text())
 		}
-		if v := runAs(t, n, old, 2, "INCR", "k"); v.Int != 2*round {
-			t.Errorf("the second command: %d, %q", v.Int, v.Text())
-		}
-		if v := runAs(t, n, young, 2, "INCR", "k"); v.Int != 2*round+1 {
-			t.Errorf("a session that began after the death: %q", v.Text())
+		if v := runAs(t, n, old, 2, "GET", "k"); v.Text() != "1" {
+			t.Errorf("the second command: %q", v.Text())
 		}
 	}
 }
@@ -56,7 +56,7 @@ func TestOneHostIsHintedOnceAtATime(t *testing.T) {
 	n := alone(t, func(p *Parts) { p.Clock = selfcheck.NewClock(func() time.Time { return now }) })
 	a, b, other := &numbered{id: 1}, &numbered{id: 2}, &numbered{id: 3, host: 1}
 	n.refreshHints.begin(3)
-	hinted := func(s Session) bool { return runAs(t, n, s, 2, "INCR", "k").Kind == resp.Error }
+	hinted := func(s Session) bool { return runAs(t, n, s, 2, "GET", "k").Kind == resp.Error }
 	if !hinted(a) || hinted(b) || !hinted(other) {
 		t.Error("want one hint for each of the two hosts")
 	}
@@ -99,14 +99,6 @@ type stackExchange struct{ numbered }
 
 func (*stackExchange) Library() string { return "SE.Redis-suffix" }
 
-func TestClientsThatWouldReconnectAreNotHinted(t *testing.T) {
-	n := alone(t, nil)
-	n.refreshHints.begin(1)
-	if v := runAs(t, n, &stackExchange{numbered{id: 1}}, 2, "INCR", "k"); v.Int != 1 {
-		t.Errorf("%q", v.Text())
-	}
-}
-
 func TestOneCrashSlowedEverySurvivorForGood(t *testing.T) {
 	defer func(usual time.Duration) { luavm.TrialTime = usual }(luavm.TrialTime)
 	luavm.TrialTime = time.Hour // see staysOnLoop
@@ -119,7 +111,7 @@ func TestOneCrashSlowedEverySurvivorForGood(t *testing.T) {
 		t.Fatalf("no hint: %q", v.Text())
 	}
 
-	for name, s := range map[string]Session{"hinted": hinted, "never hinted": &stackExchange{numbered{id: 2}}, "new": &numbered{id: 3}} {
+	for name, s := range map[string]Session{"hinted": hinted, "only writing": &numbered{id: 2}, "never hinted": &stackExchange{numbered{id: 2}}, "new": &numbered{id: 3}} {
 		w := resp.Writer{Proto: 2}
 		incr := bytes.Fields([]byte("INCR k"))
 		if !n.ExecIn(7629, s, command.Lookup(incr[0]), incr, &w) {

@@ -57,7 +57,7 @@ func (d *Dispatcher) Exec(s Session, cmd *command.Command, args [][]byte, w *res
 // ExecIn is the short form of Exec for a command on one key; see server.Store. It leaves everything
 // unusual to Exec.
 func (d *Dispatcher) ExecIn(slot uint16, s Session, cmd *command.Command, args [][]byte, w *resp.Writer) (done bool) {
-	if d.refreshHints.owes(s) {
+	if d.refreshHints.owes(s, cmd) {
 		return false
 	}
 	if cmd.ID == command.Get {
@@ -107,13 +107,19 @@ func (d *Dispatcher) route(r *request) (done bool) {
 		d.scanForProxy(r)
 	case asksForSlots(r):
 		d.writeServedSlots(r.w)
+	case r.cmd.ID == command.Scan && d.scansImports(r):
+		d.scanWhileImporting(r)
 	case r.cmd.ID == command.Keys && d.guards.Imports.Open():
 		d.keysWhileImporting(r)
+	case r.cmd.ID == command.DBSize && d.guards.Imports.Open():
+		d.countWhileImporting(r)
+	case r.cmd.ID == command.RandomKey && d.guards.Imports.Open():
+		d.randomKeyWhileImporting(r)
 	case r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB:
 		d.runFlush(r)
 	case keys == exec.NoKeys:
 		d.runKeyless(r)
-	case d.refreshHints.owes(r.session) && d.hintRefresh(r): // only after an owner has died
+	case d.refreshHints.owes(r.session, r.cmd) && d.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && d.get(r.session, slot, r.args[1], r.w):
 	default:
 		if r.listsKeys() {

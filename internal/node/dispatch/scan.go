@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -25,6 +27,9 @@ const (
 	fetchedAtOnce = 64
 	// A cursor is a slot above positionBits.
 	positionBits = 32
+	// importCursor marks a client's cursor whose position is a transfer.Position, which the engine would misread.
+	// It is above the engine's cursors, and still exact as a floating-point number.
+	importCursor = 1 << 52
 )
 
 // wantsSlots reports whether a SCAN ends in WITHSLOTS, or in the word that stands for it in an unsharded cluster.
@@ -57,47 +62,116 @@ func wantsType(args [][]byte) bool {
 // scanWithSlots is SCAN for a proxy, which must know that some node has answered for every slot.
 // The reply is the usual page, and a bitmap of the slots that it covers, from that of the cursor on.
 func (d *Dispatcher) scanWithSlots(r *request) {
-	var covered []byte
-	typed := wantsType(r.args)
+	var page scanPage
+
 	r.w.Array(2)
 	exec.ScanBy(&exec.Call{Cmd: r.cmd, Args: r.args[:len(r.args)-1], W: r.w, Eng: d.eng, DB: r.db}, func(cursor uint64, count int, fn func([]byte, engine.Item)) uint64 {
-		ctx, cancel := context.WithTimeout(r.ctx, transfer.ListTimeout)
-		defer cancel()
-		first, at, began := cursor>>positionBits, cursor%(1<<positionBits), time.Now()
-		emit := func(name []byte) {
-			count--
-			switch db, key := dbkey.Split(name); {
-			case db != r.db:
-			case !typed:
-				fn(key, engine.Item{})
-			default:
-				if typ, found := d.typeOf(db, key); found {
-					fn(key, engine.Item{Type: typ})
-				}
-			}
-		}
-		for i := uint64(0); first+i < ring.Slots; i, at = i+1, 0 {
-			slot := uint16(first + i)
-			if i%8 == 0 {
-				covered = append(covered, 0)
-			}
-			if !d.eng.Serving(slot) {
-				continue
-			}
-			if count <= 0 || i > 0 && d.importing(slot) && time.Since(began) > listingTime {
-				return uint64(slot) << positionBits
-			}
-			next, ok := d.scanSlot(ctx, r.db, slot, at, max(count, wholeSlot), typed, emit)
-			if ok {
-				covered[i/8] |= 1 << (i % 8)
-			}
-			if next != 0 || !ok {
-				return uint64(slot)<<positionBits | next
-			}
-		}
-		return 0
+		page = d.walkSlots(r, cursor, count, fn)
+		return page.next
 	})
-	r.w.Bulk(covered)
+	r.w.Bulk(page.covered)
+}
+
+// scansImports tells whether a client's SCAN has to look at previous owners too, or has begun to.
+func (d *Dispatcher) scansImports(r *request) bool {
+	cursor, err := strconv.ParseUint(string(r.args[1]), 10, 64)
+	if (err != nil) || ((cursor&^importCursor)>>positionBits >= ring.Slots) { // invalid, or that of a script
+		return false
+	}
+
+	return (cursor&importCursor != 0) || d.guards.Imports.Open()
+}
+
+// scanWhileImporting is a client's SCAN. Its reply cannot say that a slot was left out, so it waits for that slot.
+func (d *Dispatcher) scanWhileImporting(r *request) {
+	ctx, cancel := context.WithTimeout(r.ctx, ServeWait)
+	defer cancel()
+
+	mark := len(r.w.Buf)
+	refusal := ""
+
+	exec.ScanBy(&exec.Call{Cmd: r.cmd, Args: r.args, W: r.w, Eng: d.eng, DB: r.db}, func(cursor uint64, count int, fn func([]byte, engine.Item)) uint64 {
+		slot := (cursor &^ importCursor) >> positionBits
+		at := uint64(uint32(cursor))
+		if (cursor&importCursor == 0) && (at != 0) {
+			at = uint64(transfer.PositionHere(at))
+		}
+
+		for {
+			page := d.walkSlots(r, (slot<<positionBits)|at, count, fn)
+			switch {
+			case page.stuck && (page.next>>positionBits == slot):
+			case uint32(page.next) != 0:
+				return page.next | importCursor
+			default:
+				return page.next
+			}
+
+			if !await.Sleep(ctx, relistAfter) {
+				refusal = cannotList(uint16(slot))
+				return 0
+			}
+		}
+	})
+
+	if refusal != "" {
+		r.w.Buf = r.w.Buf[:mark]
+		r.w.Error(refusal)
+	}
+}
+
+// scanPage is what a walk over slots has to say beside their keys.
+type scanPage struct {
+	next    uint64 // the cursor; 0 at the end
+	covered []byte // a bit for each slot from that of the first cursor on, set if no key of it was left out
+	stuck   bool   // the slot of next could not be listed
+}
+
+// walkSlots passes about count keys to fn, those that are still at previous owners included.
+func (d *Dispatcher) walkSlots(r *request, cursor uint64, count int, fn func([]byte, engine.Item)) (page scanPage) {
+	ctx, cancel := context.WithTimeout(r.ctx, transfer.ListTimeout)
+	defer cancel()
+
+	typed := wantsType(r.args)
+	first, at, began := cursor>>positionBits, cursor%(1<<positionBits), time.Now()
+	emit := func(name []byte) {
+		count--
+		switch db, key := dbkey.Split(name); {
+		case db != r.db:
+		case !typed:
+			fn(key, engine.Item{})
+		default:
+			if typ, found := d.typeOf(db, key); found {
+				fn(key, engine.Item{Type: typ})
+			}
+		}
+	}
+
+	for i := uint64(0); first+i < ring.Slots; i, at = i+1, 0 {
+		slot := uint16(first + i)
+		if i%8 == 0 {
+			page.covered = append(page.covered, 0)
+		}
+		if !d.eng.Serving(slot) {
+			continue
+		}
+		if count <= 0 || i > 0 && d.importing(slot) && time.Since(began) > listingTime {
+			page.next = uint64(slot) << positionBits
+			return page
+		}
+
+		next, ok := d.scanSlot(ctx, r.db, slot, at, max(count, wholeSlot), typed, emit)
+		if ok {
+			page.covered[i/8] |= 1 << (i % 8)
+		}
+		if next != 0 || !ok {
+			page.next = uint64(slot)<<positionBits | next
+			page.stuck = !ok
+			return page
+		}
+	}
+
+	return page
 }
 
 // scanSlot lists the names of about count keys of a slot from a position on, and returns the next one, or 0 at

@@ -38,7 +38,7 @@ func (s *scriptImport) lacking(dst [][]byte, tx *engine.Txn) [][]byte {
 	return dst
 }
 
-// overdue is the patience that is left at the end. With 0, pull would go on without the keys.
+// overdue is the patience that is left at the end.
 const overdue = time.Nanosecond
 
 // left returns what remains of a request's patience, which all of its attempts share.
@@ -108,7 +108,7 @@ func quietGuard(s Session) func(*command.Command, [][]byte) string {
 func (d *Dispatcher) refuseQueuedScript(slot uint16, lacked [][]byte, w *resp.Writer) {
 	d.guards.Imports.Background(func(context.Context) {
 		if window := d.guards.Imports.Window(slot); window != nil {
-			d.guards.Imports.Request(window, lacked, true)
+			d.guards.Imports.Request(window, lacked)
 		}
 	})
 

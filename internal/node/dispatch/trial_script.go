@@ -25,9 +25,6 @@ func (d *Dispatcher) tryScript(r *request, keys exec.Keys) (done bool) {
 	if d.observers.Tracking.Wants(engine.OpMiss) { // a miss is told at once, and would be told again
 		return false
 	}
-	if keys == exec.OneSlot && d.refreshHints.owes(r.session) && d.hintRefresh(r) {
-		return true
-	}
 	r.trial = true
 	switch {
 	case keys == exec.NoKeys:

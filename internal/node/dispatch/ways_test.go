@@ -42,10 +42,6 @@ type trip struct {
 }
 
 const (
-	// slowSource is how long the previous owner takes to answer a command that a proxy has to repeat.
-	slowSource = 300 * time.Millisecond
-	// longEnough is more than such a command waits for a key that it can do without.
-	longEnough = 30 * time.Millisecond
 	// firstWait is how long the first reader waits under stampedeRule, before it is sent to the database too.
 	firstWait    = 2 * time.Second
 	stampedeRule = "collapse=4s holdoff=2s"
@@ -61,8 +57,6 @@ var ways = map[string]way{
 	"GET without a lock": {offer: asShortPath, through: []string{"read", "get", "getRuled"}, read: sends("GET $k")},
 	"short path":         {offer: asShortPath, through: []string{"ExecIn"}, read: sends("GETEX $k"), write: sends("GETDEL $k")},
 	"one slot":           {through: []string{"lockAndRun", "lock"}, read: sends("MGET $k"), write: sends("DEL $k")},
-	"repeated by a proxy": {setup: setup{importing: true}, through: []string{"lockAndRun", "deferImport"}, prepare: slowDownSource,
-		read: repeats("GET $k"), write: repeats("DEL $k")},
 	"read that has waited": {setup: setup{rule: stampedeRule}, through: []string{"ResumeRead"}, prepare: beginLoad,
 		read: parks("GET $k"), write: parks("GETEX $k PXAT 1")},
 	"forwarded": {through: []string{"runForwarded"}, read: forwards("GET $k"), write: forwards("DEL $k"), entersGate: true},
@@ -84,8 +78,8 @@ var ways = map[string]way{
 	"transaction on a span": {setup: setup{single: true}, through: []string{"transactSingle"}, read: queues("GET $k"), write: queues("DEL $k")},
 
 	"flush":           {through: []string{"flush"}, write: sends("FLUSHDB")},
-	"no keys":         {through: []string{"runKeyless", "keysWhileImporting"}, read: lists("KEYS *")},
-	"SCAN of a proxy": {through: []string{"scanWithSlots", "scanSlot", "typeOf", "fetchListed"}, read: scansSlot},
+	"no keys":         {through: []string{"runKeyless", "keysWhileImporting", "countWhileImporting", "randomKeyWhileImporting"}, read: lists("KEYS *")},
+	"SCAN of a proxy": {through: []string{"scanWithSlots", "scanWhileImporting", "scanSlot", "typeOf", "fetchListed"}, read: scansSlot},
 
 	"embedded call":   {through: []string{"Do"}, read: calls("GET $k"), write: calls("DEL $k")},
 	"embedded Get":    {through: []string{"Get"}, read: embeddedGet},
@@ -166,39 +160,6 @@ func lists(command string) func(*trip) string {
 
 func scansSlot(tr *trip) string {
 	return lists(fmt.Sprintf("SCAN %d TYPE string WITHSLOTS", uint64(ring.SlotString(tr.key))<<32))(tr)
-}
-
-// slowDownSource lets b learn that a is slow.
-func slowDownSource(tr *trip) {
-	tr.Net.Delay("a", "b", slowSource)
-	tr.dial().do("INCR $kother")
-}
-
-// repeats sends a command as a proxy does. The request is the repetition that has waited for its key long enough.
-func repeats(command string) func(*trip) string {
-	return func(tr *trip) string {
-		// However long it is held up, the key must then have been on its way for that long again.
-		holdUp := tr.admitted
-		tr.admitted = func() {
-			holdUp()
-			tr.dialAt("b:7001", respclient.Options{}).do("CLIENT CAPA tryagain; GET $k")
-			time.Sleep(longEnough)
-		}
-
-		c := tr.connect()
-		reply := c.do("CLIENT CAPA tryagain poll; " + command)
-		if strings.HasPrefix(reply, "-TRYAGAIN") {
-			time.Sleep(longEnough)
-			reply = tr.last(c, command)
-		}
-
-		for strings.HasPrefix(reply, "RCWAIT") {
-			time.Sleep(10 * time.Millisecond)
-			reply = c.do(command)
-		}
-
-		return reply
-	}
 }
 
 // beginLoad has another client miss the key.

@@ -203,7 +203,7 @@ func TestImportTurnsToTheBackupIfTheGiverIsBackUnnoticed(t *testing.T) {
 			taker := s.Get("e").Node.Transfer()
 			for key := range keys.values {
 				if w := taker.Window(key.slot); w != nil {
-					taker.Request(w, [][]byte{[]byte("absent")}, true)
+					taker.Request(w, [][]byte{[]byte("absent")})
 				}
 			}
 		},

@@ -11,7 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
-func TestSlowPreviousOwnerLogsNobodyOutUnderKeep(t *testing.T) {
+func TestSlowPreviousOwnerLogsNobodyOut(t *testing.T) {
 	for _, mode := range []string{setting.AfterCrashKeep, setting.AfterCrashFade} {
 		synctest.Test(t, func(t *testing.T) {
 			const logins = 40
@@ -39,7 +39,7 @@ func TestSlowPreviousOwnerLogsNobodyOutUnderKeep(t *testing.T) {
 
 			// A Router, as in the SDK, is told to repeat a read that a plain client is made to wait for.
 			router, err := respclient.NewRouter(respclient.RouterOptions{Seeds: []string{giver.Addr}, Timeout: time.Second,
-				OwnersOnly: true, Conn: respclient.Options{Dialer: sim.Net.Dialer("client")}})
+				Conn: respclient.Options{Dialer: sim.Net.Dialer("client")}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,8 +58,7 @@ func TestSlowPreviousOwnerLogsNobodyOutUnderKeep(t *testing.T) {
 				}
 			}
 
-			mayMiss := mode == setting.AfterCrashFade
-			if (plainMisses > 0) != mayMiss || (routedMisses > 0) != mayMiss {
+			if plainMisses+routedMisses > 0 {
 				t.Errorf("under %s, %d plain and %d routed reads missed", mode, plainMisses, routedMisses)
 			}
 		})

@@ -119,7 +119,7 @@ func TestScriptIsForwardedWhileSomebodyMonitors(t *testing.T) {
 	})
 }
 
-func TestClientsHearOfADeadOwnerAfterResetStat(t *testing.T) {
+func TestOnlyALoneReadHearsOfADeadOwnerAlsoAfterResetStat(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		s.Clock = NewClocks().Of // attaches the servers to their nodes
 		a := s.Add("a", "a")
@@ -131,12 +131,26 @@ func TestClientsHearOfADeadOwnerAfterResetStat(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
+		replies := bufio.NewReader(client)
+		fmt.Fprint(client, "client setinfo lib-name go-redis\r\n")
+		_, _ = replies.ReadString('\n')
 		wantText(t, s.Do("a", "CONFIG", "RESETSTAT"), "OK")
 		s.Kill("b")
 		s.Rumours.Bury(s.ID("a"), s.ID("b"))
 		s.Settled(watched()...)
-		fmt.Fprintf(client, "get %s\r\n", key) // as go-redis writes it
-		if reply, err := bufio.NewReader(client).ReadString('\n'); !strings.HasPrefix(reply, "-MOVED") {
+
+		// A client repeats only what was refused, so a hint to any of these would change their order.
+		for _, commands := range []string{"incr $\r\nexpire $ 60\r\n", "exists $\r\nincr $\r\n", "incr $\r\nexists $\r\n", "incr $\r\n"} {
+			fmt.Fprint(client, strings.ReplaceAll(commands, "$", key))
+			for range strings.Count(commands, "\n") {
+				if reply, err := replies.ReadString('\n'); !strings.HasPrefix(reply, ":") {
+					t.Errorf("%q gets %q, %v; want numbers", commands, reply, err)
+				}
+			}
+		}
+
+		fmt.Fprintf(client, "get %s\r\n", key)
+		if reply, err := replies.ReadString('\n'); !strings.HasPrefix(reply, "-MOVED") {
 			t.Errorf("no hint to reload the slots: %q, %v", reply, err)
 		}
 	})

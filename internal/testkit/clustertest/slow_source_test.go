@@ -69,8 +69,7 @@ func TestSlowPreviousOwnerDelayedAllRequests(t *testing.T) {
 	})
 }
 
-// With the defaults a read waits only briefly for the previous owner, so only virtual time can bound
-// the misses of a join. The import is paused: each moved key has to come because it is read.
+// The import is paused: each moved key has to come because it is read.
 func TestReadsInAJoinDoNotMiss(t *testing.T) {
 	const keys = 200
 	simulate(t, func(t *testing.T, s *Sim) {
