@@ -32,13 +32,20 @@ func (s *Service) invalidate(l *clusterLink, batches []batch) (missed slotSet) {
 				continue
 			}
 			s.locked(d.slot, func(tx *engine.Txn, st *slotState) {
+				name, digest, isComparison := dbkey.SplitUnless(key)
+
 				switch {
 				case !served(tx):
+				case isComparison:
+					if !r.skips(name) && s.compare(l, tx, name, digest, now) {
+						count++
+					}
 				case dbkey.IsWhole(key):
 					s.orderAgeingOf(key, d.slot, ageWithin, now)
 					l.counters.aged.Add(1)
 				case !r.skips(key):
 					remove(tx, key)
+					s.refills.forget(key)
 					s.setMark(d.slot, key, conflictRules.invalidate(st.marks[string(key)], l.serial, now))
 					count++
 				}
@@ -141,6 +148,7 @@ func (s *Service) take(l *clusterLink, values []value, asked, read moment, stand
 			if stored, err := tx.Adopt(key, v.typ, v.data, from+v.ttl, !standby); err != nil {
 				l.counters.leftOut.Add(1)
 			} else if stored {
+				s.refills.forget(v.key)
 				l.counters.valuesReceived.Add(1)
 				if standby {
 					mirror(tx, key, v.reads)

@@ -73,6 +73,7 @@ type Service struct {
 	// Made at the start if there is a link secret, and otherwise before the first link is published.
 	slots   *[engine.Slots]slotState
 	changes *changeTimes
+	refills *refills
 
 	served sharedSet
 	quiet  sharedSet // neither give nor take values; upkeep ends that
@@ -233,6 +234,7 @@ func (s *Service) listen(wasLinked bool) {
 func (s *Service) allocate() {
 	if s.slots == nil {
 		s.slots, s.changes = new([engine.Slots]slotState), newChangeTimes()
+		s.refills = newRefills()
 	}
 }
 

@@ -12,9 +12,8 @@ type auditor struct{ *Service }
 
 // classify says whether an edit outdates what a twin has, and whether it leaves a value to advertise.
 //
-// Filling a missing key invalidates nothing. Otherwise each cluster would delete what the other has
-// just loaded, and a key that both read would never stay cached. Deleting a missing key does
-// invalidate, since the twin may have it.
+// Filling a missing key invalidates nothing, and is left to a comparison (comparisons.go). Deleting a
+// missing key does invalidate, since the twin may have it.
 func classify(e *engine.Edit) (invalidate, advertise bool) {
 	shorter := e.Deadline != 0 && (e.OldDeadline == 0 || e.Deadline < e.OldDeadline)
 	switch {
@@ -39,8 +38,17 @@ func classify(e *engine.Edit) (invalidate, advertise bool) {
 func (s auditor) Edited(e *engine.Edit) {
 	invalidate, advertise := classify(e)
 	marked := e.Kind == engine.EditWrite && s.marked.has(e.Slot)
+	compare := !invalidate && s.needsComparison(e)
+	var digest uint64
+	if compare && s.Linked() {
+		digest = digestOf(e.Type, e.New)
+	}
+	if invalidate {
+		s.refills.forget(e.Key)
+	}
+
 	var now moment
-	if invalidate || marked { // the clock is not free
+	if invalidate || compare || marked { // the clock is not free
 		now = millis(s.eng.Now())
 	}
 	for _, l := range s.all() {
@@ -52,6 +60,10 @@ func (s auditor) Edited(e *engine.Edit) {
 			s.changes.note(e.Key, now)
 			s.queueInvalidation(l, e.Slot, e.Key, now)
 		}
+		if compare {
+			s.changes.note(e.Key, now)
+			s.queueComparison(l, e, digest, now)
+		}
 		if advertise && s.budget.rate > 0 && !r.Paused {
 			l.advertise(e.Slot, e.Key)
 		}
@@ -59,11 +71,11 @@ func (s auditor) Edited(e *engine.Edit) {
 			s.setMark(e.Slot, e.Key, mark{at: s.now(), rewritten: true}) // a longer TTL must not save it
 		}
 	}
-	if invalidate { // after the links were read: see adopt
+	if invalidate || compare { // after the links were read: see adopt
 		s.changed.own.add(e.Slot)
 	}
 	if marked {
-		if m, ok := s.slots[e.Slot].marks[string(e.Key)]; ok && !m.rewritten && !conflictRules.over(m, now) {
+		if m, ok := s.slots[e.Slot].marks[string(e.Key)]; ok && !m.rewritten && !m.compared && !conflictRules.over(m, now) {
 			m.rewritten = true
 			s.setMark(e.Slot, e.Key, m)
 		}

@@ -105,5 +105,29 @@ func SplitPrefix(name []byte) (db DB, text string, ok bool) {
 	return db, string(rest[1:]), true
 }
 
+// unlessBit in the number of a database makes a name conditional.
+const unlessBit = 1 << 14
+
+// AppendUnless appends the name that stands for a key unless its value has a digest. Whoever does not
+// know such names takes it for that of a key which does not exist.
+func AppendUnless(dst, name []byte, digest uint64) []byte {
+	db, key := Split(name)
+	dst = Append(dst, db|unlessBit, key)
+
+	return binary.BigEndian.AppendUint64(dst, digest)
+}
+
+// SplitUnless is the inverse of AppendUnless; ok is false for any other name.
+func SplitUnless(conditional []byte) (name []byte, digest uint64, ok bool) {
+	db, rest := Split(conditional)
+	if Plain(conditional) || (numberIn(conditional)&unlessBit == 0) || (len(rest) < 8) {
+		return nil, 0, false
+	}
+
+	end := len(rest) - 8
+
+	return Name(db, rest[:end]), binary.BigEndian.Uint64(rest[end:]), true
+}
+
 // String returns the number in decimal digits.
 func (db DB) String() string { return strconv.Itoa(int(db)) }

@@ -27,10 +27,11 @@ const (
 type Edit struct {
 	Kind                  EditKind
 	Found                 bool
+	IfAbsent              bool // the client wants the write only where the key is absent
 	Slot                  uint16
 	Key                   []byte // its name: package dbkey
 	OldType, Type         Type   // of Old and New
-	Old, New              []byte // the values, if a write has found the key
+	Old, New              []byte // the values of a write; Old only if it has found the key
 	OldDeadline, Deadline int64
 }
 
@@ -61,16 +62,20 @@ func (s *shard) edited(kind EditKind, m *mutation, old loc) {
 		return
 	}
 	a.copies = dbkey.Append(a.copies[:0], m.db, m.key)
-	a.edit = Edit{Kind: kind, Found: old != 0, Slot: m.slot, Key: a.copies, Type: m.typ}
+	a.edit = Edit{Kind: kind, Found: old != 0, Slot: m.slot, Key: a.copies, Type: m.typ, IfAbsent: m.kind == acquiringWrite}
 	if kind != EditDelete {
 		a.edit.Deadline = m.deadline
+	}
+	writes := (kind == EditWrite) || (kind == EditLapse)
+	if writes {
+		a.copies = append(a.copies, m.value...)
+		a.edit.New = a.copies[len(a.edit.Key):]
 	}
 	if old != 0 {
 		r := s.e.arena.record(old)
 		a.edit.OldType, a.edit.OldDeadline = r.typ(), s.deadline(r)
-		if kind != EditDeadline {
-			a.copies = append(a.copies, m.value...)
-			a.edit.Old, a.edit.New = s.wholeValue(r), a.copies[len(a.edit.Key):]
+		if writes {
+			a.edit.Old = s.wholeValue(r)
 		}
 	}
 	if s.undo == nil || !s.undo.holdEdit(m, &a.edit) {

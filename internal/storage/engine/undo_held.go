@@ -82,7 +82,7 @@ type note struct {
 type heldEdit struct {
 	of                    int32
 	kind                  EditKind
-	found                 bool
+	found, ifAbsent       bool
 	oldDeadline, deadline int64
 }
 
@@ -148,7 +148,7 @@ func (u *Undo) holdEdit(m *mutation, e *Edit) (held bool) {
 	}
 	k.edits |= kind
 	u.charge(editBytes)
-	u.edits = append(u.edits, heldEdit{i, e.Kind, e.Found, e.OldDeadline, e.Deadline})
+	u.edits = append(u.edits, heldEdit{i, e.Kind, e.Found, e.IfAbsent, e.OldDeadline, e.Deadline})
 	return true
 }
 
@@ -281,16 +281,16 @@ func (u *Undo) deliver(k *saved, to audience, event EventKind, deadline int64) {
 func (u *Undo) tellEdit(k *saved, e heldEdit) {
 	s, l, r := u.present(k)
 	a := s.audit
-	a.edit = Edit{Kind: e.kind, Found: e.found, Slot: k.slot, Key: dbkey.Name(k.db, k.key()), OldDeadline: e.oldDeadline, Deadline: e.deadline}
+	a.edit = Edit{Kind: e.kind, Found: e.found, IfAbsent: e.ifAbsent, Slot: k.slot, Key: dbkey.Name(k.db, k.key()), OldDeadline: e.oldDeadline, Deadline: e.deadline}
 	a.edit.OldType = k.typ
 	if l != 0 {
 		a.edit.Type = r.typ()
 	}
 	if e.found && e.kind != EditDeadline {
 		a.edit.Old = k.value()
-		if l != 0 {
-			a.edit.New = s.value(r)
-		}
+	}
+	if (l != 0) && (e.kind != EditDeadline) && (e.kind != EditDelete) {
+		a.edit.New = s.value(r)
 	}
 	a.Edited(&a.edit)
 	a.edit = Edit{}
