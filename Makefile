@@ -28,7 +28,7 @@ test: ## every package, a share of the simulator and a real cluster, in minutes;
 test-all: setup ## all tests of all modules; installs the servers, clients and browser that they need
 	@MODULES='$(MODULES)' scripts/test.sh test-all $(TESTFLAGS)
 
-test-long: setup ## the same with models, simulations and loads at full size, and with all earlier releases
+test-long: setup ## the same with models, simulations and loads at full size
 	@RINGCACHE_LONG=1 MODULES='$(MODULES)' scripts/test.sh test-long -timeout 4h $(TESTFLAGS)
 
 .PHONY: slow-tests
@@ -111,7 +111,7 @@ site-serve: ## the same, and serve it on loopback
 
 .PHONY: record-release
 record-release: ## record the names, outputs and files of a release for the upgrade tests (COMMIT=HEAD)
-	go test -tags integration -count=1 -timeout 30m -run='^TestEveryRecordIsComplete$$' ./internal/testkit/upgrade -record '$(or $(COMMIT),HEAD)'
+	go test -tags integration -count=1 -timeout 30m -run='^TestTheLastReleaseHasLeftAllItsArchives$$' ./internal/testkit/upgrade -record '$(or $(COMMIT),HEAD)'
 
 .PHONY: console
 console: ## bundle the console's pages into internal/ops/console/assets

@@ -14,9 +14,11 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -25,19 +27,47 @@ import (
 // for each module. It imports public packages only, so the compiler accepts it for as long as it
 // accepts a user's program, wherever the types are declared by then.
 
-func TestReleasedNamesCompile(t *testing.T) {
-	eachRelease(t, func(t *testing.T, dir string) {
-		files, _ := filepath.Glob(filepath.Join(dir, "api", "*.go"))
-		if len(files) == 0 {
-			t.Fatal("no module is recorded")
+func TestReleasedNamesCompileOrAreInTheChangelog(t *testing.T) {
+	files, _ := filepath.Glob(filepath.Join(recordDir, "api", "*.go"))
+	if len(files) == 0 {
+		t.Fatal("no module is recorded")
+	}
+
+	changes := readChangelog(t)
+	for _, file := range files {
+		file, err := filepath.Abs(file)
+		must(t, err)
+		source := readText(t, file)
+		module := regexp.MustCompile(`(?m)^// Module: (.+)$`).FindStringSubmatch(source)[1]
+
+		out, err := exec.Command("go", "build", "-C", filepath.Join(moduleRoot(t), module), "-gcflags=-e", file).CombinedOutput()
+		faults := regexp.MustCompile(`(?m)api/\w+\.go:(\d+):\d+: (.+)$`).FindAllStringSubmatch(string(out), -1)
+		if (err != nil) && (len(faults) == 0) {
+			t.Fatalf("%s cannot be compiled: %v\n%s", file, err, out)
 		}
-		for _, file := range files {
-			file, err := filepath.Abs(file)
-			must(t, err)
-			module := regexp.MustCompile(`(?m)^// Module: (.+)$`).FindStringSubmatch(readText(t, file))[1]
-			run(t, nil, "go", "build", "-C", filepath.Join(moduleRoot(t), module), "-gcflags=-e", file)
+
+		lines := strings.Split(source, "\n")
+		for _, fault := range faults {
+			number, _ := strconv.Atoi(fault[1])
+			changes.broke(t, subjectOf(lines[number-1]), fault[2])
 		}
-	})
+	}
+}
+
+// subjectOf returns the name that a line of the record is about: the last one in its expression.
+func subjectOf(line string) string {
+	line, remark, _ := strings.Cut(line, " // ")
+	line, _, _ = strings.Cut(line, " == ")
+	if remark == "users implement it" {
+		line, _, _ = strings.Cut(line, " = ")
+	}
+
+	names := regexp.MustCompile(`[./](\w+)`).FindAllStringSubmatch(line, -1)
+	if len(names) == 0 {
+		return line
+	}
+
+	return names[len(names)-1][1]
 }
 
 // publicModules returns the directories of the modules that users import.

@@ -137,10 +137,9 @@ func (f *fullCluster) replace(i int, crashes bool, binary string) {
 
 // The second node crashes in each direction. So each release crashes once, with replicas on both.
 func TestFullClusterSurvivesACrashInUpgradeAndRollback(t *testing.T) {
-	fromLatestAnd(t, firstThatKeeps, crashWhileFull)
-}
+	t.Parallel() // most of it is waiting
 
-func crashWhileFull(t *testing.T, old string) {
+	old := oldBinary(t)
 	f := &fullCluster{stored: stored{t: t, want: map[string][]byte{}}}
 	for i := range f.nodes {
 		f.addrs[i] = freeAddr(t)

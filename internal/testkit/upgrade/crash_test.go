@@ -12,15 +12,12 @@ import (
 // logins is how many hashes with a deadline the cluster holds. Nobody writes them again.
 const logins = 60
 
-// replicated is a cluster with one replica, in which the current binary keeps copies.
+// replicated is a cluster with one replica, which keeps its copies after a crash.
 type replicated struct{ stored }
 
 func (r *replicated) start(i int, binary string) {
 	flags := []string{"--data-dir", r.dirs[i], "--seeds", strings.Join(r.addrs[:], ","), "--cluster-secret", clusterSecret,
-		"--join-steps", "1", "--loops", "1", "--replicas", "1"}
-	if binary == current {
-		flags = append(flags, "--after-crash", "keep")
-	}
+		"--join-steps", "1", "--loops", "1", "--replicas", "1", "--after-crash", "keep"}
 
 	r.nodes[i] = serve(r.t, binary, r.addrs[i], flags...)
 }

@@ -36,10 +36,10 @@ func fillDataDir(t *testing.T, binary, addr string) {
 
 func TestOldDataDirectoryOpensWhole(t *testing.T) {
 	// They were written with 16mb; under another limit the warm file is converted.
-	for _, tc := range [][2]string{{oldest, "16mb"}, {"962709e", "16mb"}, {oldest, "256mb"}, {"962709e", "4mb"}} {
+	for _, tc := range [][2]string{{"cf9d9d1", "16mb"}, {"962709e", "16mb"}, {"cf9d9d1", "256mb"}, {"962709e", "4mb"}} {
 		commit, memory := tc[0], tc[1]
 		t.Run(commit+"/"+memory, func(t *testing.T) {
-			addr, dir := freeAddr(t), unzip(t, "testdata/datadir-"+commit+".zip")
+			addr, dir := freeAddr(t), unzip(t, storedDir+"/datadir-"+commit+".zip")
 			id := readText(t, dir, "node.id")
 			serve(t, current, addr, "--data-dir", dir, "--max-memory", memory)
 			cluster(t, current, addr, "wait")

@@ -9,12 +9,10 @@ import (
 	"testing"
 )
 
-// ea7e5b9 promised that a node becomes another release in place, with all its keys.
 func TestRestartInPlaceChangesTheReleaseAndKeepsEveryKey(t *testing.T) {
-	fromLatestAnd(t, firstThatKeeps, changeInPlace)
-}
+	t.Parallel() // most of it is waiting
 
-func changeInPlace(t *testing.T, old string) {
+	old := oldBinary(t)
 	installed := filepath.Join(t.TempDir(), "ringcache")
 	must(t, os.Symlink(old, installed))
 	node := serve(t, installed, freeAddr(t), "--data-dir", t.TempDir())

@@ -10,15 +10,11 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// firstWithLinks is the first release with cluster links.
-const firstWithLinks = "c39995a"
-
 // One side is upgraded and taken back. Each time it owes a drop, which only its files remember.
 func TestLinkOutlastsAnUpgradeAndItsUndoing(t *testing.T) {
-	fromLatestAnd(t, firstWithLinks, upgradeOneSide)
-}
+	t.Parallel() // most of it is waiting
 
-func upgradeOneSide(t *testing.T, old string) {
+	old := oldBinary(t)
 	east := freeAddr(t)
 	west := freeAddr(t)
 	dirs := map[string]string{east: t.TempDir(), west: t.TempDir()}

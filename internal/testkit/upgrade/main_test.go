@@ -19,8 +19,6 @@ import (
 )
 
 const (
-	oldest   = "cf9d9d1" // the first release
-	latest   = "67b2cae" // the last one, 0.2.0
 	password = "of this test"
 	limit    = 3 * time.Minute // of every wait
 )

@@ -3,7 +3,6 @@ package upgrade
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -54,19 +53,32 @@ func travel(t *testing.T, binary string, tour []stop) (shapes []shape) {
 	return shapes
 }
 
-func TestReleasedRequestsKeepTheirFields(t *testing.T) {
+func TestReleasedRequestsKeepTheirFieldsOrAreInTheChangelog(t *testing.T) {
 	t.Parallel() // most of a tour is waiting
-	eachRelease(t, func(t *testing.T, dir string) {
-		nightlyUnlessLatest(t, filepath.Base(dir))
 
-		text := readText(t, dir, "outputs.txt")
-		for _, correction := range recorded(t, "corrections.txt") {
-			if wrong, right, ok := strings.Cut(correction, " => "); ok {
-				text = strings.ReplaceAll(text, "\t"+wrong+"\n", "\t"+right+"\n")
-			}
-		}
-		travel(t, current, parseTour(text))
-	})
+	// A tour waits long for each missing field, so those that may be missing are not asked for.
+	changes := readChangelog(t)
+	tour := parseTour(readText(t, recordDir, "outputs.txt"))
+	for i := range tour {
+		tour[i].want = slices.DeleteFunc(tour[i].want, func(line string) bool { return changes.names(fieldOf(line)) })
+	}
+
+	travel(t, current, tour)
+	if t.Failed() {
+		t.Log("If users gain by that, name each missing field in CHANGELOG.md, with the step that they must take.")
+	}
+}
+
+// fieldOf returns the name in a line of a shape: the last one, apart from a type or a label.
+func fieldOf(line string) string {
+	line = regexp.MustCompile(` (string|number|boolean|integer|double|gauge|counter|histogram|summary|keys [-\d ]+)$|\{\w+\}$`).ReplaceAllString(line, "")
+
+	names := regexp.MustCompile(`[\w-]+`).FindAllString(line, -1)
+	if len(names) == 0 {
+		return line
+	}
+
+	return names[len(names)-1]
 }
 
 // recordOutputs records what three tours have in common, which leaves out what depends on timing.

@@ -16,9 +16,8 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
-// These are guarantees of releases that no list of names shows. cf9d9d1 promised that a read never
-// returns a value older than an acknowledged write. c39995a added near caches for those who accept
-// a lag, and promised that Fresh, Peek, Do and loaders get past them.
+// These are guarantees that no list of names shows. A read never returns a value older than an
+// acknowledged write. Near caches are for those who accept a lag, and Fresh, Peek, Do and loaders get past them.
 
 // hotKey is read as bytes, and as the key "hot" of the typed cache "t".
 const hotKey = "t:hot"

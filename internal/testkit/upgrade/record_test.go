@@ -1,6 +1,8 @@
 package upgrade
 
 import (
+	"archive/zip"
+	"bytes"
 	"flag"
 	"os"
 	"os/exec"
@@ -9,9 +11,12 @@ import (
 	"testing"
 )
 
-var record = flag.String("record", "", "write testdata/releases/COMMIT from the source and the binary of this commit")
+var record = flag.String("record", "", "write "+recordDir+" and the archives in "+storedDir+" from the source and the binary of this commit")
 
-const releasesDir = "testdata/releases"
+const (
+	recordDir = "testdata/release"
+	storedDir = "testdata/stored"
+)
 
 // release is a commit that is being recorded.
 type release struct {
@@ -29,51 +34,73 @@ func (r release) write(t *testing.T, name, text string) {
 	must(t, os.WriteFile(path, []byte(text), 0o644))
 }
 
+// archive keeps a directory among the stored data, unless an earlier recording has done so.
+func (r release) archive(t *testing.T, kind string, fill func(dir string)) {
+	path := filepath.Join(storedDir, kind+"-"+r.commit[:7]+".zip")
+	if _, err := os.Stat(path); err == nil {
+		return
+	}
+
+	dir := t.TempDir()
+	fill(dir)
+
+	var archive bytes.Buffer
+	w := zip.NewWriter(&archive)
+	must(t, w.AddFS(os.DirFS(dir)))
+	must(t, w.Close())
+	if !t.Failed() {
+		must(t, os.WriteFile(path, archive.Bytes(), 0o644))
+	}
+}
+
 // recordRelease is "make record-release". It takes nothing from the working tree but the
 // questions that it asks.
 func recordRelease(t *testing.T, revision string) {
-	commit := strings.TrimSpace(run(t, nil, "git", "rev-parse", "--verify", "--short=7", revision+"^{commit}"))
-	final := filepath.Join(releasesDir, commit)
-	if _, err := os.Stat(final); err == nil {
-		t.Fatalf("%s is recorded already, and a record never changes", commit)
-	}
-	archive := filepath.Join(t.TempDir(), "source.zip")
-	run(t, nil, "git", "-C", moduleRoot(t), "archive", "-o", archive, commit)
-	r := release{commit: commit, source: unzip(t, archive), binary: buildRelease(t, commit), dir: t.TempDir()}
+	commit := strings.TrimSpace(run(t, nil, "git", "rev-parse", "--verify", "--short=8", revision+"^{commit}"))
+	r := release{commit: commit, source: sourceOf(t, commit), binary: buildRelease(t, commit), dir: t.TempDir()}
 
+	r.archive(t, "node", func(dir string) { recordStored(t, r, dir) })
+	recordClusters(t, r)
+	if commit == latest(t) {
+		return
+	}
+
+	r.write(t, "name.txt", strings.TrimSpace(readText(t, r.source, "VERSION"))+" "+commit+"\n")
 	recordAPI(t, r)
 	recordCommands(t, r)
 	recordKeys(t, r)
-	recordLiterals(t, r)
 	recordOutputs(t, r)
-	recordStored(t, r)
 	if !t.Failed() {
-		must(t, os.CopyFS(final, os.DirFS(r.dir)))
+		must(t, os.RemoveAll(recordDir))
+		must(t, os.CopyFS(recordDir, os.DirFS(r.dir)))
 	}
 }
 
-func TestEveryRecordIsComplete(t *testing.T) {
+func TestTheLastReleaseHasLeftAllItsArchives(t *testing.T) {
 	if *record != "" {
 		recordRelease(t, *record)
 	}
-	eachRelease(t, func(t *testing.T, dir string) {
-		for _, name := range []string{"api", "commands.txt", "keys.tsv", "literals.txt", "outputs.txt", "stored.zip"} {
-			if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-				t.Error(err)
-			}
-		}
-	})
+
+	archives, _ := filepath.Glob(filepath.Join(storedDir, "*-"+latest(t)[:7]+".zip"))
+	if want := 1 + len(stoppedClusters); len(archives) != want {
+		t.Errorf("it has left %q, want %d; run make record-release COMMIT=%s", archives, want, latest(t))
+	}
 }
 
-// eachRelease runs a subtest with the directory of each record.
-func eachRelease(t *testing.T, test func(t *testing.T, dir string)) {
+// latest returns the commit of the last release.
+func latest(t *testing.T) string { return strings.Fields(readText(t, recordDir, "name.txt"))[1] }
+
+// eachArchive runs a subtest with a copy of each archive of a kind.
+func eachArchive(t *testing.T, kind string, test func(t *testing.T, dir string)) {
 	t.Helper()
-	dirs, _ := filepath.Glob(filepath.Join(releasesDir, "*"))
-	if len(dirs) == 0 {
-		t.Fatal("no release is recorded in " + releasesDir)
+
+	archives, _ := filepath.Glob(filepath.Join(storedDir, kind+"-*.zip"))
+	if len(archives) == 0 {
+		t.Fatalf("%s has no archive of the kind %s", storedDir, kind)
 	}
-	for _, dir := range dirs {
-		t.Run(filepath.Base(dir), func(t *testing.T) { test(t, dir) })
+
+	for _, archive := range archives {
+		t.Run(strings.TrimSuffix(filepath.Base(archive), ".zip"), func(t *testing.T) { test(t, unzip(t, archive)) })
 	}
 }
 

@@ -8,9 +8,6 @@ import (
 	"testing"
 )
 
-// firstThatKeeps is the first release with after-crash and restarts in place.
-const firstThatKeeps = "ea7e5b9"
-
 // building lets parallel tests wait for one build of a release.
 var building sync.Mutex
 
@@ -42,10 +39,5 @@ func sourceOf(t *testing.T, commit string) string {
 	return unzip(t, archive)
 }
 
-// nightlyUnlessLatest leaves earlier releases to the nightly run, since each takes a minute to build.
-func nightlyUnlessLatest(t *testing.T, commit string) {
-	t.Helper()
-	if commit != latest && os.Getenv("RINGCACHE_LONG") != "1" {
-		t.Skip("a release before the last needs RINGCACHE_LONG=1")
-	}
-}
+// oldBinary returns the binary of the last release.
+func oldBinary(t *testing.T) string { return buildRelease(t, latest(t)) }

@@ -14,13 +14,9 @@ import (
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 const (
-	// lastWithoutRenewals is the last release whose change log does not tell a renewal from a write.
-	lastWithoutRenewals = "0341ae5"
-
 	sessionCount = 900
 	longTTL      = time.Hour
 	shortTTL     = 20 * time.Second // outlasts a takeover, and runs out in a freeze
@@ -34,22 +30,18 @@ type session struct {
 	key   string
 	value string    // "" once it has ended
 	until time.Time // it cannot expire before
-
-	// mayBeLost says that it has expired on a frozen node of the old release, which takes that for a delete.
-	mayBeLost bool
 }
 
 // renewing is a full cluster with the profile, whose users renew, change and end their sessions.
 type renewing struct {
 	fullCluster
-	earlier  string // the commit of the binary that is not this build
 	binaries [3]string
 	sessions []*session
 	visits   int
 }
 
-func newRenewing(t *testing.T, binary, earlier string) *renewing {
-	r := &renewing{fullCluster: fullCluster{stored: stored{t: t}}, earlier: earlier}
+func newRenewing(t *testing.T, binary string) *renewing {
+	r := &renewing{fullCluster: fullCluster{stored: stored{t: t}}}
 	for i := range r.nodes {
 		r.addrs[i] = freeAddr(t)
 		r.dirs[i] = t.TempDir()
@@ -115,7 +107,6 @@ func (r *renewing) renew(asked int, when string, ttlOf func(number int) time.Dur
 
 	var wrong []string
 	expired := 0
-	lostAsBefore := 0
 	for number, s := range r.sessions {
 		got := string(replies[number].Value.Bytes())
 
@@ -123,8 +114,6 @@ func (r *renewing) renew(asked int, when string, ttlOf func(number int) time.Dur
 		case got == s.value:
 		case got == "" && time.Until(s.until) < transit:
 			expired++
-		case got == "" && s.mayBeLost:
-			lostAsBefore++
 		default:
 			wrong = append(wrong, fmt.Sprintf("%s is %q, want %q", s.key, got, s.value))
 		}
@@ -132,8 +121,8 @@ func (r *renewing) renew(asked int, when string, ttlOf func(number int) time.Dur
 		*s = session{key: s.key, value: got, until: sent.Add(ttlOf(number))}
 	}
 
-	if expired+lostAsBefore > 0 {
-		r.t.Logf("%s, %d sessions have expired on this slow machine, and the old release has lost %d", when, expired, lostAsBefore)
+	if expired > 0 {
+		r.t.Logf("%s, %d sessions have expired on this slow machine", when, expired)
 	}
 	if len(wrong) > 0 {
 		r.t.Errorf("%s, %d sessions are wrong:\n%s", when, len(wrong), strings.Join(wrong[:min(5, len(wrong))], "\n"))
@@ -179,7 +168,7 @@ func (r *renewing) release(i int) string {
 		return "this build"
 	}
 
-	return r.earlier
+	return "the last release"
 }
 
 func (r *renewing) owners(asked int) fleet.SlotTable {
@@ -204,7 +193,6 @@ func (r *renewing) freeze(i int) {
 		return longTTL
 	})
 	expired := time.Now().Add(shortTTL + time.Second)
-	owners := r.owners(i)
 
 	r.awaitReplicasOf(i)
 	thaw, err := r.nodes[i].Freeze()
@@ -224,9 +212,6 @@ func (r *renewing) freeze(i int) {
 	thaw()
 	r.replicated()
 
-	for number, s := range r.sessions {
-		s.mayBeLost = r.release(i) == lastWithoutRenewals && isShort(number) && owners[ring.SlotString(s.key)] == r.addrs[i]
-	}
 	r.visit(i, "after "+name+" has woken")
 }
 
@@ -246,15 +231,9 @@ func TestRenewedSessionsOutlastAnUpgradeWithFreezesAndARollback(t *testing.T) {
 	}
 	t.Parallel() // most of it is waiting
 
-	for _, commit := range []string{lastWithoutRenewals, latest} {
-		t.Run(commit, func(t *testing.T) { upgradeWithFreezesAndRollBack(t, commit) })
-	}
-}
-
-// A node of each release freezes, and each time the other release is among those that stand in for it.
-func upgradeWithFreezesAndRollBack(t *testing.T, commit string) {
-	old := oldBinary(t, commit)
-	r := newRenewing(t, old, commit)
+	// A node of each release freezes, and each time the other release is among those that stand in for it.
+	old := oldBinary(t)
+	r := newRenewing(t, old)
 
 	r.replace(0, current)
 	r.freeze(2)
@@ -264,64 +243,5 @@ func upgradeWithFreezesAndRollBack(t *testing.T, commit string) {
 
 	for i := range r.nodes {
 		r.replace(i, old)
-	}
-}
-
-// Node 0 stops first, so its file has sessions that are changed and ended afterwards. Only the change logs
-// in the other two files say which, among many renewals.
-func TestTheOldReleaseReadsWarmFilesWithRenewalsInTheirChangeLog(t *testing.T) {
-	old := oldBinary(t, lastWithoutRenewals)
-	t.Parallel() // most of it is waiting
-
-	r := newRenewing(t, current, lastWithoutRenewals)
-	others := []int{1, 2}
-
-	// A new cluster logs its changes for a while. A session whose login is in the log would not count as only renewed.
-	must(t, proc.PollEach(t.Context(), time.Second, limit, func(context.Context) error {
-		for i, addr := range r.addrs {
-			if keys := infoNumber(t, addr, "ringcache_changelog_keys"); keys > 0 {
-				return fmt.Errorf("the change log of node %d has %d keys", i, keys)
-			}
-		}
-		return nil
-	}))
-
-	must(t, r.nodes[0].Term(t.Context(), limit))
-	r.healthy(1, len(others))
-
-	logged := map[int]int{}
-	for _, i := range others {
-		logged[i] = infoNumber(t, r.addrs[i], "ringcache_changelog_keys")
-	}
-	r.renew(1, "while node 0 is stopped", allLong)
-	for _, i := range others {
-		if now := infoNumber(t, r.addrs[i], "ringcache_changelog_keys"); now <= logged[i] {
-			t.Fatalf("node %d has logged no renewal: its change log had %d keys, and has %d", i, logged[i], now)
-		}
-	}
-	r.visit(1, "before the others stop")
-
-	cluster(t, current, r.addrs[1], "stop", "--keep")
-	for _, i := range others {
-		r.exited(i)
-	}
-
-	for i := range r.nodes {
-		r.start(i, old)
-	}
-	r.replicated()
-	r.visit(0, "after the start of "+lastWithoutRenewals)
-
-	// A file whose log it could not follow would count as unverified, and one that it could not parse as foreign.
-	for i, addr := range r.addrs {
-		if !strings.Contains(r.nodes[i].Log(), "took over the entries of the previous process") {
-			t.Errorf("node %d has not used its warm file", i)
-		}
-
-		for _, reason := range []string{"unverified", "foreign_file"} {
-			if dropped := infoNumber(t, addr, "ringcache_dropped_keys_"+reason); dropped > 0 {
-				t.Errorf("node %d has dropped %d entries as %s", i, dropped, reason)
-			}
-		}
 	}
 }

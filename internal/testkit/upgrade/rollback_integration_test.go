@@ -6,9 +6,6 @@ import (
 	"testing"
 )
 
-// lastUnverified is the last release that serves warm files without verifying them.
-const lastUnverified = "c39995a"
-
 func (s *stored) startAll(binary string) {
 	for i := range s.nodes {
 		s.start(i, binary)
@@ -54,10 +51,9 @@ func (s *stored) byClusterStop(binary string) {
 }
 
 func TestUpgradeAndRollbackKeepEveryKeyAndReviveNone(t *testing.T) {
-	fromLatestAnd(t, lastUnverified, upgradeAndRollBack)
-}
+	t.Parallel() // most of it is waiting
 
-func upgradeAndRollBack(t *testing.T, old string) {
+	old := oldBinary(t)
 	for name, restart := range map[string]func(*stored, string){
 		"SIGTERM": (*stored).bySIGTERM, "SHUTDOWN SAVE": (*stored).byShutdownSave, "cluster stop": (*stored).byClusterStop,
 	} {

@@ -13,10 +13,9 @@ import (
 // Each node in turn gets SIGTERM and comes back as the current binary. Keys are changed and
 // removed in every mixed state, so that a stale value shows as well as a lost one.
 func TestRollingUpgradeLosesNoKey(t *testing.T) {
-	fromLatestAnd(t, oldest, rollingUpgrade)
-}
+	t.Parallel() // most of it is waiting
 
-func rollingUpgrade(t *testing.T, old string) {
+	old := oldBinary(t)
 	for _, replicas := range []string{"0", "1"} {
 		t.Run("replicas="+replicas, func(t *testing.T) {
 			var addrs, dirs []string

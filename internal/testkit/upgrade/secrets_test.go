@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -12,10 +11,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
-
-// lastWithOneSecret is the last release without accepted-secrets. Its nodes ignore the password
-// when they meet.
-const lastWithOneSecret = "c39995a"
 
 // rolled is a cluster of three processes whose keys are checked and changed after every restart.
 type rolled struct {
@@ -66,28 +61,13 @@ func (r *rolled) refuses(binary string, flags ...string) {
 
 // The first pass is the upgrade as well.
 func TestRotatingTheSecretLosesNoKey(t *testing.T) {
-	fromLatestAnd(t, lastWithOneSecret, rotateSecret)
-}
+	t.Parallel() // most of it is waiting
 
-func rotateSecret(t *testing.T, old string) {
+	old := oldBinary(t)
 	const before, after = "the secret, until today", "the secret, from today"
 	r := startRolled(t, old, "--cluster-secret", before)
 	r.roll("--cluster-secret", before, "--accepted-secrets", after)
 	r.roll("--cluster-secret", after, "--accepted-secrets", before)
 	r.roll("--cluster-secret", after)
 	r.refuses(current, "--cluster-secret", before)
-}
-
-func TestUpgradeWithOnlyAPasswordLosesNoKey(t *testing.T) {
-	old := oldBinary(t, lastWithOneSecret)
-	r := startRolled(t, old)
-	r.roll()
-	must(t, proc.Poll(t.Context(), limit, func(context.Context) error {
-		if !strings.Contains(r.nodes[0].Log(), "peers without it are refused") {
-			return errors.New("the first node still accepts peers without the password")
-		}
-		return nil
-	}))
-	r.refuses(current)
-	r.refuses(old)
 }

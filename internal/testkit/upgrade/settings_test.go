@@ -16,11 +16,6 @@ import (
 func recordCommands(t *testing.T, r release) {
 	lister := readText(t, "testdata/recorder/commands_test.go")
 	dir, list := filepath.Join(r.source, "cmd/cli"), filepath.Join(t.TempDir(), "commands.txt")
-	if _, err := os.Stat(dir); err == nil {
-		lister = strings.Replace(lister, "package main", "package cli", 1)
-	} else { // up to 0.1.0
-		dir = filepath.Join(r.source, "cmd/ringcache")
-	}
 	must(t, os.WriteFile(filepath.Join(dir, "recorder_test.go"), []byte(lister), 0o600))
 	run(t, []string{"COMMANDS_FILE=" + list}, "go", "test", "-C", dir, "-vet=off", "-run=^TestListCommands$")
 	r.write(t, "commands.txt", "# The commands and flags that commit "+r.commit+" released, each flag with a value of its type.\n"+
@@ -30,21 +25,11 @@ func recordCommands(t *testing.T, r release) {
 // setting is a configuration key with a value.
 type setting struct{ key, variable, value string }
 
-// configurationPage returns the release's reference of keys. Releases up to c39995a have it
-// directly in docs.
-func configurationPage(t *testing.T, r release) string {
-	const page = "docs/reference/configuration.md"
-	if _, err := os.Stat(filepath.Join(r.source, page)); err != nil {
-		return readText(t, r.source, filepath.Join("docs", "configuration.md"))
-	}
-	return readText(t, r.source, page)
-}
-
 // recordKeys records each key that the release's configuration page lists, with its example and
 // with every value of a choice. Some exclude or need others, so they come in sets that are valid.
 func recordKeys(t *testing.T, r release) {
 	var examples, choices []setting
-	for _, section := range strings.Split(configurationPage(t, r), "\n### ")[1:] {
+	for _, section := range strings.Split(readText(t, r.source, "docs/reference/configuration.md"), "\n### ")[1:] {
 		find := func(pattern string) []string { return regexp.MustCompile(pattern).FindStringSubmatch(section) }
 		example := find("- example: `([^:]+): ([^`]*)`")
 		variable := "RINGCACHE_" + strings.ToUpper(strings.ReplaceAll(example[1], "-", "_"))
@@ -85,12 +70,11 @@ func recordKeys(t *testing.T, r release) {
 
 func TestReleasedSecretsCanBeGivenAsFiles(t *testing.T) {
 	tried := 0
-	for lines := range strings.SplitSeq(readText(t, releasesDir, firstThatKeeps, "keys.tsv"), "\n\n") {
+	for _, lines := range acceptedSets(t) {
 		var set []setting
 		var secrets []string
-		for line := range strings.SplitSeq(lines, "\n") {
+		for _, line := range lines {
 			switch fields := strings.Split(line, "\t"); {
-			case len(fields) < 4:
 			case fields[3] == "(set)":
 				file := filepath.Join(t.TempDir(), "secret")
 				must(t, os.WriteFile(file, []byte(fields[2]+"\n"), 0o600))
@@ -111,7 +95,7 @@ func TestReleasedSecretsCanBeGivenAsFiles(t *testing.T) {
 	}
 
 	if tried < 10 {
-		t.Errorf("the release has ten secrets, but %d were tried", tried)
+		t.Errorf("the release has ten secrets or more, but %d were tried", tried)
 	}
 }
 
@@ -166,4 +150,76 @@ func show(t *testing.T, binary string, set []setting) (shown map[string]string, 
 		shown[e.Key] = e.Value
 	}
 	return shown, ""
+}
+
+func TestReleasedKeysAreAcceptedFromEverySourceOrInTheChangelog(t *testing.T) {
+	for _, lines := range acceptedSets(t) {
+		acceptKeys(t, lines)
+	}
+}
+
+// acceptedSets returns the recorded sets of lines, less those that are refused today. It reports these.
+func acceptedSets(t *testing.T) (sets [][]string) {
+	changes := readChangelog(t)
+
+	for _, text := range strings.Split(readText(t, recordDir, "keys.tsv"), "\n\n")[1:] {
+		lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+
+		var set []setting
+		for _, line := range lines {
+			fields := strings.Split(line, "\t")
+			set = append(set, setting{key: fields[0], value: fields[2]})
+		}
+
+		_, faults := show(t, current, set)
+		sets = append(sets, slices.DeleteFunc(lines, func(line string) bool {
+			key, _, _ := strings.Cut(line, "\t")
+			fault := regexp.MustCompile(`: (unknown \w+ ")?` + key + `[:"].*`).FindString(faults)
+			if fault != "" {
+				changes.broke(t, key, fault)
+			}
+
+			return fault != ""
+		}))
+	}
+
+	return sets
+}
+
+// acceptKeys gives recorded lines to "config show" together.
+func acceptKeys(t *testing.T, lines []string) {
+	var yaml []byte
+	var env, flags []string
+	want := map[string]string{}
+	for _, line := range lines {
+		f := strings.Split(line, "\t")
+		key, variable, value, shown := f[0], f[1], f[2], f[3]
+		yaml = fmt.Appendf(yaml, "%s: %q\n", key, value)
+		env = append(env, variable+"="+value)
+		flags = append(flags, "--"+key+"="+value)
+		want[key] = shown
+	}
+	file := filepath.Join(t.TempDir(), "ring.yaml")
+	must(t, os.WriteFile(file, yaml, 0o600))
+	for source, in := range map[string]struct{ env, flags []string }{
+		"flags":            {flags: flags},
+		"variables":        {env: env},
+		"--config":         {flags: []string{"--config", file}},
+		"RINGCACHE_CONFIG": {env: []string{"RINGCACHE_CONFIG=" + file}},
+	} {
+		var entries []struct{ Key, Value, Origin string }
+		out := run(t, in.env, current, append([]string{"config", "show", "-o", "json"}, in.flags...)...)
+		must(t, json.Unmarshal([]byte(out), &entries))
+		got := map[string]string{}
+		for _, e := range entries {
+			if e.Origin != "default" {
+				got[e.Key] = e.Value
+			}
+		}
+		for key := range want {
+			if got[key] != want[key] {
+				readChangelog(t).broke(t, key, fmt.Sprintf("from %s it is %q, and was %q", source, got[key], want[key]))
+			}
+		}
+	}
 }

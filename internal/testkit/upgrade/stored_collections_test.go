@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// From 46a1007 on, stored.zip also has collections in their packed and paged forms, a key in another
+// From 46a1007 on, the archive of a node also has collections in their packed and paged forms, a key in another
 // database, a rule that protects the database, a max-value that was set at run time, and entries of
 // typed caches with versions and tags.
 

@@ -14,7 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// From ea7e5b9 on, stored.zip also has a rule of compression, compressed entries with their
+// From ea7e5b9 on, the archive of a node also has a rule of compression, compressed entries with their
 // dictionary, and a bitmap in pages.
 
 const (

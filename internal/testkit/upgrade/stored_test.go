@@ -1,8 +1,6 @@
 package upgrade
 
 import (
-	"archive/zip"
-	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -16,7 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// stored.zip is a data directory in which a release has left something of everything that it stores:
+// The archive of a node is a data directory in which a release has left something of everything that it stores:
 // the node's ID, pins, a weight, hot-key rules, a cluster link with deletes that it owes, the step
 // of a move, and a warm file with plain values, the SDK's envelopes and a memcached item. Beside
 // them lie an ACL file that the release has saved, and a payload of DUMP.
@@ -77,8 +75,7 @@ func silentTwin(t *testing.T, addr string) (string, error) {
 	return l.Addr().String(), nil
 }
 
-func recordStored(t *testing.T, r release) {
-	dir := t.TempDir()
+func recordStored(t *testing.T, r release, dir string) {
 	must(t, os.WriteFile(filepath.Join(dir, "users.acl"), nil, 0o600))
 	node, memcached := serveStored(t, r.binary, dir)
 	addr := node.Addr
@@ -102,17 +99,10 @@ func recordStored(t *testing.T, r release) {
 		reply(t, addr, "DEL", fmt.Sprint("owed:", i))
 	}
 	must(t, node.Term(t.Context(), limit))
-
-	var archive bytes.Buffer
-	w := zip.NewWriter(&archive)
-	must(t, w.AddFS(os.DirFS(dir)))
-	must(t, w.Close())
-	r.write(t, "stored.zip", archive.String())
 }
 
 func TestEverythingStoredOpensWhole(t *testing.T) {
-	eachRelease(t, func(t *testing.T, record string) {
-		dir := unzip(t, filepath.Join(record, "stored.zip"))
+	eachArchive(t, "node", func(t *testing.T, dir string) {
 		twin := readText(t, dir, absentTwinFile)
 		must(t, proc.Poll(t.Context(), limit, func(context.Context) error {
 			_, err := silentTwin(t, twin) // another test may have the port for a moment

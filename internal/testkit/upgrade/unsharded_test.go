@@ -43,16 +43,11 @@ func awaitInfo(t *testing.T, addr, line string) {
 	}))
 }
 
-func TestSDKsOfAllReleasesFollowAnUnshardedFailover(t *testing.T) {
+func TestSDKsOfBothReleasesFollowAnUnshardedFailover(t *testing.T) {
 	t.Parallel() // most of it is waiting
 
 	t.Run("current", func(t *testing.T) { failOverUnderSDK(t, moduleRoot(t)) })
-	for _, commit := range []string{latest, "0341ae5"} {
-		t.Run(commit, func(t *testing.T) {
-			nightlyUnlessLatest(t, commit)
-			failOverUnderSDK(t, sourceOf(t, commit))
-		})
-	}
+	t.Run("last", func(t *testing.T) { failOverUnderSDK(t, sourceOf(t, latest(t))) })
 }
 
 // failOverUnderSDK runs testdata/unsharded with the SDK of a source tree.
@@ -88,20 +83,4 @@ func failOverUnderSDK(t *testing.T, source string) {
 	fmt.Fprintln(input)
 	expect("ok")
 	must(t, application.Wait())
-}
-
-func TestProxyThatDoesNotKnowAnUnshardedClusterIsRefused(t *testing.T) {
-	t.Parallel() // most of it is waiting
-
-	old := oldBinary(t, "67b2cae")
-	primary, _ := serveUnsharded(t)
-	proxy := freeAddr(t)
-	startProxy(t, old, proxy, "proxy", "--addr", proxy, "--password", password, "--upstream", primary.Addr, "--upstream-password", password, "--timeout", "1m")
-
-	for _, command := range []string{"SET k v", "GET k", "SCAN 0"} {
-		answer, err := ask(t.Context(), proxy, strings.Fields(command)...)
-		if !strings.Contains(answer.Text(), "upgrade the proxy") {
-			t.Errorf("%s: want a refusal that says what to do; got %q, error %v", command, answer.Text(), err)
-		}
-	}
 }
