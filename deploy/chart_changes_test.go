@@ -7,14 +7,13 @@ import (
 
 func tryUpgrade(r *release) {
 	r.provide("")
-	const earlierValues = "grep -v current-replicas deploy/production/helm-values.yaml"
-	r.run("%s | helm install ringcache %s/earlier/dist/ringcache-0.2.0.tgz --wait -f - %s --set config.await-members=20s", earlierValues, *work, small)
+	r.run("helm install ringcache %s/earlier/dist/ringcache-*.tgz --wait -f %[1]s/earlier/dist/helm-values.yaml %s", *work, small)
 	password := r.password()
 	v := r.visit("ringcache")
 	v.fill(20)
 
 	const values = withoutVolumes + small + " --set existingSecret=ringcache"
-	for _, chart := range []string{"0.2.0", "this chart"} {
+	for _, chart := range []string{"the last release", "this chart"} {
 		r.helm(values + " --set config.maxvalue=8mb")
 		r.await("the first new pod refuses the setting", func() bool {
 			return strings.Contains(r.field(2, ".status.containerStatuses[0].lastState.terminated.message"), "maxvalue")

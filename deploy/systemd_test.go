@@ -70,8 +70,7 @@ func debIn(t *testing.T, dir string) string {
 type site struct {
 	t        *testing.T
 	machines []*machine
-	pages    int  // how many are stored
-	earlier  bool // they have the earlier release, which lacks --verified
+	pages    int // how many are stored
 }
 
 func newSite(t *testing.T, image string, count int) *site {
@@ -122,11 +121,7 @@ func (s *site) expect(after string, nodes int) {
 	s.t.Helper()
 
 	app := s.machines[0]
-	wait := fmt.Sprintf("ringcache cluster wait --replicated --nodes %d --timeout 5m", nodes)
-	if !s.earlier {
-		wait += " --verified"
-	}
-	app.run(wait)
+	app.run(fmt.Sprintf("ringcache cluster wait --replicated --verified --nodes %d --timeout 5m", nodes))
 
 	gotSessions := s.found(sessions)
 	gotPages, _ := app.try(fmt.Sprintf("seq -f 'strlen page:%%g' %d | redis-cli | grep -cx 300000", s.pages))
@@ -311,7 +306,7 @@ func (s *site) noStartLimit() {
 	s.expect("70 crashes of the proxy, and a wrong password", 3)
 }
 
-// upgrade begins with a cluster as the earlier release's manual has it, whose proxy lacks the profile.
+// upgrade begins with a cluster of the last release.
 func (s *site) upgrade(earlier, deb string) {
 	app := s.machines[0]
 	for _, m := range s.machines {
@@ -326,14 +321,12 @@ func (s *site) upgrade(earlier, deb string) {
 	}
 	app.run("systemctl enable --now ringcache-proxy; until redis-cli ping; do sleep 1; done")
 	s.store(0)
-	s.earlier = true
 	s.expect("the earlier release's set-up", 3)
-	s.earlier = false
 
 	// dpkg would fail here if it had to ask about an edited file.
 	for _, m := range s.machines {
 		before := m.property(nodeUnit, "MainPID")
-		if advice := m.install(deb); !strings.Contains(advice, "at a time, run: systemctl restart ringcache") || m.property(nodeUnit, "MainPID") != before {
+		if advice := m.install(deb); !strings.Contains(advice, "run: ringcache cluster restart") || m.property(nodeUnit, "MainPID") != before {
 			s.t.Fatalf("the upgrade has restarted the node, or does not say how to:\n%s", advice)
 		}
 	}
@@ -343,9 +336,8 @@ func (s *site) upgrade(earlier, deb string) {
 	app.run("systemctl restart ringcache-proxy")
 	s.expect("the upgrade", 3)
 	app.exits(1, "ringcache cluster nodes | grep -F v0.0.1")
-	app.run("ringcache cluster status", "read no replicas", "127.0.0.1:6379 on 10.0.0.1")
 
-	// From now on the package advises a restart in place, which also adopts the production files.
+	// A restart in place adopts the production files.
 	for _, m := range s.machines {
 		m.run("dpkg -i dist/*.deb", "run: ringcache cluster restart")
 		m.run("cp /usr/share/ringcache/production/*.yaml /etc/ringcache/; ./editor /etc/ringcache/ringcache.yaml")
@@ -356,7 +348,6 @@ func (s *site) upgrade(earlier, deb string) {
 		s.t.Error("systemd has noticed the restart in place")
 	}
 	app.run("systemctl restart ringcache-proxy")
-	app.exits(1, "ringcache cluster status | grep 'read no replicas'")
 	s.expect("a restart in place with the production files", 3)
 
 	s.machines[1].crash(nodeUnit, "SEGV")

@@ -4,9 +4,8 @@
 # WORK=DIR has the programs, the logs and the earlier release, which the next run uses again.
 set -euo pipefail
 
-earlier=67b2cae6 # 0.2.0
-
 cd "$(dirname "$0")/.."
+read -r version earlier <internal/testkit/upgrade/testdata/release/name.txt
 work=$(realpath -m "${WORK:-bin/kubernetes}")
 cluster=$PWD/deploy/kubernetes/cluster.sh
 arch=$(go env GOARCH)
@@ -25,7 +24,8 @@ trap '"$cluster" down "$work"' EXIT
 if [ ! -d "$work/earlier/dist" ]; then
     mkdir -p "$work/earlier"
     git archive $earlier | tar -C "$work/earlier" -x
-    GIT_CEILING_DIRECTORIES=$work make -C "$work/earlier" dist VERSION=0.2.0 PLATFORMS="linux/$arch" >/dev/null
+    GIT_CEILING_DIRECTORIES=$work make -C "$work/earlier" dist VERSION=$version PLATFORMS="linux/$arch" >/dev/null
+    cp "$work"/earlier/deploy/production/helm-values.yaml "$work/earlier/dist"
 
     # Tools that walk the project must not find a second copy of its source.
     find "$work/earlier" -mindepth 1 -maxdepth 1 ! -name dist -exec rm -rf {} +

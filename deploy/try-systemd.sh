@@ -5,8 +5,6 @@
 # PREPARED=DIR keeps the Debian root and the earlier package there, which saves minutes in the next run.
 set -euo pipefail
 
-earlier=108dd9ae
-
 for tool in git ip mmdebstrap pgrep systemd-nspawn; do
     command -v $tool >/dev/null || {
         echo "$tool is missing: apt-get install debian-archive-keyring git iproute2 mmdebstrap procps systemd-container" >&2
@@ -21,6 +19,7 @@ fi
 mkdir -p "$PREPARED/earlier"
 PREPARED=$(realpath "$PREPARED")
 cd "$(dirname "$0")/.."
+read -r _ earlier <internal/testkit/upgrade/testdata/release/name.txt
 
 if [ ! -d "$PREPARED/root" ]; then
     mmdebstrap --quiet --variant=apt --include=ca-certificates,dbus,procps,redis-tools,sudo,systemd,systemd-sysv bookworm "$PREPARED/root"

@@ -69,10 +69,10 @@ drill-returns: $(if $(RINGCACHE),,build) ## renewed sessions and locks while mac
 	@PATH=$$PATH:/usr/sbin:/sbin exec bin/ringcache-returns -ringcache $(or $(RINGCACHE),bin/ringcache) \
 		-seeds '$(or $(SEEDS),1)' -faults $(or $(FAULTS),10) -busy $(or $(BUSY),0) $(ARGS)
 
-drill-neighbours: $(if $(RINGCACHE),,build) ## drawn heavy clients beside quiet ones, on this build, two releases and Valkey, 15 s a case (VALKEY=PATH RINGCACHE=PATH ARGS='-cases 200')
+drill-neighbours: $(if $(RINGCACHE),,build) ## drawn heavy clients beside quiet ones, on this build, the last release and Valkey, 15 s a case (VALKEY=PATH RINGCACHE=PATH ARGS='-cases 200')
 	go build -C interop -o ../bin/ringcache-neighbours ./neighbours
-	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && releases=$$(scripts/releases.sh) && \
-		exec bin/ringcache-neighbours -ringcache $(or $(RINGCACHE),bin/ringcache) -releases "$$releases" -valkey "$$valkey" $(ARGS)
+	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && release=$$(scripts/last-release.sh) && \
+		exec bin/ringcache-neighbours -ringcache $(or $(RINGCACHE),bin/ringcache) -release "$$release" -valkey "$$valkey" $(ARGS)
 
 drill-proxy: ## real clients through the proxy; nodes added, drained, killed and frozen; restarts; memory
 	cd interop && RINGCACHE_LONG=1 go test -count=1 -v -run='^TestProxy' .

@@ -28,10 +28,8 @@ type trial struct {
 
 // toRepeat returns the builds whose next runs could still refute a finding.
 func (t *trial) toRepeat(o *options) (due []build) {
-	for _, release := range o.releases {
-		if len(t.lossesTo(release.name)) > 0 {
-			due = append(due, release)
-		}
+	if len(t.lossesTo(o.release.name)) > 0 {
+		due = append(due, o.release)
 	}
 	if t.place.losesKeys() && t.difference() != "" {
 		due = append(due, o.valkey)
@@ -45,7 +43,7 @@ func (t *trial) toRepeat(o *options) (due []build) {
 }
 
 // judge returns the faults of the new build, and its losses.
-func (t *trial) judge(releases []build) (findings []string) {
+func (t *trial) judge(release build) (findings []string) {
 	for _, run := range t.runs[t.candidate] {
 		if run.wrong != "" {
 			findings = append(findings, "WRONG: "+run.wrong)
@@ -56,10 +54,8 @@ func (t *trial) judge(releases []build) (findings []string) {
 		findings = append(findings, "WRONG: "+difference)
 	}
 
-	for _, release := range releases {
-		for _, loss := range t.lossesTo(release.name) {
-			findings = append(findings, "LOST to "+release.name+": "+loss)
-		}
+	for _, loss := range t.lossesTo(release.name) {
+		findings = append(findings, "LOST to "+release.name+": "+loss)
 	}
 
 	return findings

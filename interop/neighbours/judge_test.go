@@ -51,7 +51,7 @@ func TestJudgeCountsOnlyLossesThatRepeat(t *testing.T) {
 		tried := trial{drawnCase: drawnCase{place: tc.place}, candidate: "new", valkey: "Valkey"}
 		tried.runs = map[string]runs{"new": tc.ours, "old": tc.theirs, "Valkey": {ran(0, 1, "right")}}
 
-		findings := tried.judge([]build{{name: "old"}})
+		findings := tried.judge(build{name: "old"})
 		if len(findings) != min(len(tc.want), 1) || !strings.HasPrefix(strings.Join(findings, ""), tc.want) {
 			t.Errorf("%s: the findings are %q, want %q", name, findings, tc.want)
 		}

@@ -1,6 +1,6 @@
 // Command neighbours is the drill of clients that pay for each other. Quiet clients renew sessions and locks, while a
 // neighbour does something heavy. A seed draws the neighbour and the place. The same case then runs on the new build,
-// on earlier releases and on one Valkey. docs/internals/neighbours.md has the method.
+// on the last release and on one Valkey. docs/internals/neighbours.md has the method.
 //
 // It exits with 1 if the new build has lost a case or given a wrong answer, and with 2 if it could not finish.
 package main

@@ -34,7 +34,7 @@ func (b build) knowsUnsharded(ctx context.Context) bool {
 
 type options struct {
 	candidate build
-	releases  []build
+	release   build
 	valkey    build
 
 	firstSeed uint64
@@ -55,15 +55,14 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 	flags.IntVar(&o.count, "cases", 20, "how many cases")
 	flags.StringVar(&o.only, "only", "", "skip the seeds that draw another neighbour than this: "+strings.Join(kindNames(), ", "))
 	flags.StringVar(&o.dir, "dir", "bin/neighbours", "where the logs of lost cases go, in a folder for each seed")
-	releases := flags.String("releases", "", "folders with an earlier ringcache and its production files, with commas or spaces between them")
+	flags.StringVar(&o.release.files, "release", "", "the folder with the last release's ringcache and its production files")
 
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
 
-	for folder := range strings.FieldsSeq(strings.ReplaceAll(*releases, ",", " ")) {
-		o.releases = append(o.releases, build{name: filepath.Base(folder), binary: filepath.Join(folder, "ringcache"), files: folder})
-	}
+	o.release.name = filepath.Base(o.release.files)
+	o.release.binary = filepath.Join(o.release.files, "ringcache")
 	if o.firstSeed == 0 {
 		o.firstSeed = 1 + rand.Uint64N(1_000_000)
 	}
@@ -71,8 +70,8 @@ func parseOptions(args []string, out io.Writer) (*options, error) {
 	switch {
 	case flags.NArg() > 0:
 		return nil, fmt.Errorf("%q is no flag", flags.Arg(0))
-	case len(o.releases) == 0:
-		return nil, errors.New("-releases must name at least one folder; scripts/releases.sh builds them")
+	case o.release.files == "":
+		return nil, errors.New("-release must name a folder; scripts/last-release.sh builds it")
 	case o.candidate.files == "":
 		return nil, errors.New("-files must name a folder")
 	case o.count < 1:
@@ -96,5 +95,5 @@ func (o *options) cases() (all []drawnCase) {
 
 // builds are in the order of the table's columns.
 func (o *options) builds() []build {
-	return slices.Concat([]build{o.candidate}, o.releases, []build{o.valkey})
+	return []build{o.candidate, o.release, o.valkey}
 }

@@ -39,7 +39,7 @@ func try(ctx context.Context, o *options, c drawnCase) (*trial, error) {
 		due = t.toRepeat(o)
 	}
 
-	t.findings = t.judge(o.releases)
+	t.findings = t.judge(o.release)
 	if len(t.findings) > 0 {
 		return t, nil
 	}

@@ -66,18 +66,6 @@ labels:
 {{- toYaml $config -}}
 {{- end }}
 
-{{/* The settings that release 0.2.0 knows. It refuses a file with any other. */}}
-{{- define "ringcache.earlierConfig" -}}
-{{- $known := .Files.Lines "keys-0.2.0.txt" -}}
-{{- $config := include "ringcache.config" . | fromYaml -}}
-{{- range $key := keys $config -}}
-  {{- if not (has $key $known) -}}
-    {{- $_ := unset $config $key -}}
-  {{- end -}}
-{{- end -}}
-{{- toYaml $config -}}
-{{- end }}
-
 {{/* The longest drain in seconds, and time to close connections. */}}
 {{- define "ringcache.grace" -}}
 {{- $drain := get (.Values.config | default dict) "drain-timeout" | default "auto" | toString | lower | replace "auto" "1h" -}}

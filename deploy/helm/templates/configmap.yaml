@@ -6,6 +6,3 @@ metadata:
 data:
   # Running pods read this again. It is not in their template, so scaling restarts none of them.
   members: {{ int .Values.replicaCount | quote }}
-  # Only pods of the chart 0.2.0 read this, if they restart during an upgrade. Later ones carry their own file.
-  ringcache.yaml: |
-    {{- include "ringcache.earlierConfig" . | nindent 4 }}

@@ -1,8 +1,5 @@
 {{- $live := lookup "v1" "Secret" .Release.Namespace (include "ringcache.name" .) }}
-{{- /* The chart of 0.2.0 did not mark its Secret to be kept, so Helm would delete it as soon as it is left out here. */}}
-{{- $generated := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live) .Release.Name }}
-{{- $unmarked := ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" $live) "keep" }}
-{{- if or (not .Values.existingSecret) (and $generated $unmarked) }}
+{{- if not .Values.existingSecret }}
 {{- $kept := $live.data | default dict }}
 apiVersion: v1
 kind: Secret

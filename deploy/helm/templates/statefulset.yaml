@@ -82,7 +82,6 @@ spec:
             - name: RINGCACHE_USERS
               valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: users, optional: true}}
             {{- end }}
-            # These are not in the file, from which that for pods of an earlier chart is made.
             {{- if and $volume.enabled (not (get $config "data-dir")) }}
             - name: RINGCACHE_DATA_DIR
               value: /data
