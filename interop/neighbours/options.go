@@ -1,19 +1,14 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // build is what a case runs on.
@@ -24,13 +19,6 @@ type build struct {
 }
 
 func (b build) isValkey() bool { return b.files == "" }
-
-// knowsUnsharded tells whether a build of ring-cache has that placement.
-func (b build) knowsUnsharded(ctx context.Context) bool {
-	help, _ := exec.CommandContext(ctx, b.binary, "serve", "--help").CombinedOutput() // a binary that fails does so again at its start
-
-	return bytes.Contains(help, []byte(ring.NameUnsharded))
-}
 
 type options struct {
 	candidate build

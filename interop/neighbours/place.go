@@ -25,7 +25,7 @@ type place struct {
 	timeout  time.Duration // of a proxy: the default, or that of the production files
 	protocol int
 	tagged   bool // all keys have hashTag
-	// unsharded is the placement behind a proxy. A release without it runs its single node there.
+	// unsharded is the placement behind a proxy.
 	unsharded bool
 
 	roundTrip time.Duration

@@ -39,7 +39,7 @@ func openSite(ctx context.Context, b build, p place, logs string) (s *site, err 
 		p.entrance = singleNode
 	}
 
-	s = &site{place: p, oneServer: (p.entrance == singleNode) || (p.unsharded && !b.knowsUnsharded(ctx))}
+	s = &site{place: p, oneServer: p.entrance == singleNode}
 	if s.oneServer {
 		s.stall = 0
 	}
