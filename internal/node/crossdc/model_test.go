@@ -77,7 +77,7 @@ func (m *model) eachLine(s *modelState, fn func(from, to, node uint8, l *modelLi
 }
 
 func (c *modelCluster) past() past {
-	return past{c.opened.moment(), c.changed.moment(), mark{c.marked.moment(), uint32(c.by), c.rewritten}}
+	return past{c.opened.moment(), c.changed.moment(), mark{at: c.marked.moment(), by: uint32(c.by), rewritten: c.rewritten}}
 }
 
 func (m *model) write(c *modelCluster, version uint8) {
