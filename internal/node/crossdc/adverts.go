@@ -212,6 +212,9 @@ func (t *Session) consider(tx *engine.Txn, key []byte, tier int) (done bool) {
 	t.looks++
 	g, free := t.inspect(tx, key)
 	pending := t.link.pending.has(tx.Slot()) && t.link.backlog[tx.Slot()].invalidations.waiting(key) // the twin still has the old value
+	if free && t.link.comparisonWaits(tx, key) {
+		return false
+	}
 	if !free || pending || g.Reads < leastReads[tier] {
 		return !free
 	}

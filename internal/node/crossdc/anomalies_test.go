@@ -135,7 +135,7 @@ func TestFullQueueLosesDeletes(t *testing.T) {
 	for _, read := range []bool{true, false} {
 		story(t, func(w *world) {
 			east, west := w.pair(1, 1, func(o *node.Options) { o.LinkBacklog = 1 << 10 })
-			gone, kept := shared(east, west, "{a}gone", 1000), shared(east, west, "{a}kept", 100)
+			gone, kept := added(east, west, "{a}gone", 1000), added(east, west, "{a}kept", 100)
 			other := shared(east, west, "{b}", 10)
 			west.set("mine", 0, "lock:{a}")
 			w.cut(east, west, true)

@@ -101,7 +101,7 @@ func (s *Service) collect(l *clusterLink, slots *slotSet, after uint16, room int
 	return batches, receipts, complete
 }
 
-// acknowledge forgets what has arrived for some slots, and counts the keys.
+// acknowledge forgets what has arrived for some slots, and counts the keys, comparisons aside.
 func (s *Service) acknowledge(l *clusterLink, receipts []receipt, slots *slotSet) (keys int64) {
 	now := s.now()
 	for _, r := range receipts {
@@ -112,8 +112,9 @@ func (s *Service) acknowledge(l *clusterLink, receipts []receipt, slots *slotSet
 		s.locked(r.slot, func(*engine.Txn, *slotState) {
 			a := &l.backlog[r.slot]
 			count, bytes := a.invalidations.count, a.invalidations.bytes()
+			keys += countUnconditional(a.invalidations.before(r.end))
 			a.invalidations.cut(r.end)
-			keys += count - a.invalidations.count
+			l.backlogKeys.Add(a.invalidations.count - count)
 			l.backlogBytes.Add(a.invalidations.bytes() - bytes)
 			// An order that was given after the batch had left is still pending.
 			if a.age != 0 && a.orders == r.orders {
@@ -128,6 +129,5 @@ func (s *Service) acknowledge(l *clusterLink, receipts []receipt, slots *slotSet
 			}
 		})
 	}
-	l.backlogKeys.Add(-keys)
 	return keys
 }

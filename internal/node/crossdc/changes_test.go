@@ -42,12 +42,13 @@ func TestWhichCommandsDrop(t *testing.T) {
 		{true, true}: {"DEL $", "UNLINK $x $", "GETDEL $", "DELEX $", "DELEX $ IFEQ 1", "DELIFEQ $ 1", "SET $ 2 XX", "MSETEX 1 $ 2 XX",
 			"SET $ 2 PXAT 1", "EXPIRE $ 10", "PEXPIRE $ 0", "EXPIRE $ 10 LT", "EXPIREAT $ 1", "RENAME $x $",
 			"RING META $ md -", "RING META $ md - I", "RING META $ ms 2 MR", "RING META $ ms 2 MA", "RING META $ ma -",
-			"MULTI;DEL $;SET $ 1;EXEC", "EVAL redis.call('DEL',KEYS[1]) 1 $"},
-		{true, false}: {"SET $ 2", "SET $ 1 EX 10", "SETEX $ 500 2", "GETSET $ 2", "MSET $x 1 $ 2", "SET $ 2 IFEQ 1", "SET $ 2 KEEPTTL",
-			"INCR $", "DECRBY $ 3", "INCRBYFLOAT $ 0.5", "APPEND $ x", "SETRANGE $ 0 x", "SETBIT $ 0 1", "BITFIELD $ SET u8 0 9",
-			"RING META $ ms 2", "BITOP NOT $ $x", "COPY $x $ REPLACE", "RENAME $ $x", "GETEX $ EX 10", "MULTI;INCR $;EXEC", "EVAL redis.call('SET',KEYS[1],2) 1 $"},
+			"MULTI;DEL $;SET $ 1;EXEC", "EVAL redis.call('DEL',KEYS[1]) 1 $",
+			"SET $ 2", "SETEX $ 500 2", "GETSET $ 2", "MSET $x 1 $ 2", "SET $ 2 KEEPTTL", "DECRBY $ 3", "INCRBYFLOAT $ 0.5", "APPEND $ x",
+			"SETRANGE $ 0 x", "SETBIT $ 0 1", "BITFIELD $ SET u8 0 9", "RING META $ ms 2", "BITOP NOT $ $x", "COPY $x $ REPLACE",
+			"EVAL redis.call('SET',KEYS[1],2) 1 $"},
+		{true, false}: {"SET $ 1 EX 10", "SET $ 2 IFEQ 1", "INCR $", "RENAME $ $x", "GETEX $ EX 10", "MULTI;INCR $;EXEC", "EVAL redis.call('INCR',KEYS[1]) 1 $"},
 		{false, true}: {"EXPIRE $ 500"},
-		{false, false}: {"GET $", "SET $ 1", "SET $ 1 EX 500", "SET $ 2 NX", "SETNX $ 2", "MSETNX $ 2", "SET $ 2 IFEQ 5", "PERSIST $",
+		{false, false}: {"GET $", "SET $ 1", "SET $ 1 EX 500", "SET $ 2 NX", "SETNX $ 2", "MSETNX $ 2", "EVAL redis.call('SET',KEYS[1],2,'NX') 1 $", "SET $ 2 IFEQ 5", "PERSIST $",
 			"RING META $ mg - v", "RING META $ mg - T500", "EXPIRE $ 500 GT", "GETEX $ EX 500", "TOUCH $", "COPY $ $x REPLACE", "MULTI;DEL $;DISCARD"},
 	}
 	for _, single := range []bool{false, true} {
@@ -306,7 +307,7 @@ func TestFormerTwinKeptTakingTheInvalidations(t *testing.T) {
 func TestAgeingReloadedWhatTheTwinStillHad(t *testing.T) {
 	story(t, func(w *world) {
 		east, west := w.pair(1, 1, func(o *node.Options) { o.LinkBacklog = 1 << 10 })
-		gone, changed, kept := shared(east, west, "{a}gone", 500), shared(east, west, "{a}changed", 100), shared(east, west, "{a}kept", 100)
+		gone, changed, kept := added(east, west, "{a}gone", 500), added(east, west, "{a}changed", 100), added(east, west, "{a}kept", 100)
 		w.cut(east, west, true)
 		east.del(gone...)
 		east.set("new", 0, changed...)

@@ -49,6 +49,30 @@ func (s *Service) queueComparison(l *clusterLink, e *engine.Edit, digest uint64,
 	s.queueInvalidation(l, e.Slot, dbkey.AppendUnless(room[:0], e.Key, digest), now)
 }
 
+// comparisonWaits reports whether the twin has yet to be told the comparison of a key's present value. It would
+// not take that value before.
+func (l *clusterLink) comparisonWaits(tx *engine.Txn, name []byte) bool {
+	q := &l.backlog[tx.Slot()].invalidations
+	if !q.hasWaiting() {
+		return false
+	}
+
+	it, _ := tx.Peek(tx.SelectName(name))
+
+	return q.waiting(dbkey.AppendUnless(nil, name, digestOf(it.Type, it.Value)))
+}
+
+// countUnconditional returns how many names are no comparisons.
+func countUnconditional(names packed) (count int64) {
+	for name := range names.all() {
+		if _, _, isComparison := dbkey.SplitUnless(name); !isComparison {
+			count++
+		}
+	}
+
+	return count
+}
+
 // compare executes a comparison in a locked slot, and reports whether it has removed the key.
 func (s *Service) compare(l *clusterLink, tx *engine.Txn, name []byte, digest uint64, now moment) (removed bool) {
 	key := tx.SelectName(name)

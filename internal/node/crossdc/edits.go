@@ -71,7 +71,9 @@ func (s auditor) Edited(e *engine.Edit) {
 			s.setMark(e.Slot, e.Key, mark{at: s.now(), rewritten: true}) // a longer TTL must not save it
 		}
 	}
-	if invalidate || compare { // after the links were read: see adopt
+	// A fill does not count as an unsent change. A cluster that starts empty fills all of its slots before it has
+	// learned of its link again, and would have the twin age everything just when that is the only warm cache.
+	if invalidate { // after the links were read: see adopt
 		s.changed.own.add(e.Slot)
 	}
 	if marked {

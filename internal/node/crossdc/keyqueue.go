@@ -110,6 +110,12 @@ func (q *keyQueue) handOut(room int) (keys packed, end int64) {
 	return q.keys[:n], end
 }
 
+// before returns what cut would remove.
+func (q *keyQueue) before(end int64) packed { return q.keys[:max(end-q.front, 0)] }
+
+// hasWaiting reports whether any key has not been handed out.
+func (q *keyQueue) hasWaiting() bool { return q.handedOut < q.front+int64(len(q.keys)) }
+
 // cut removes the keys before a position that handOut has returned.
 func (q *keyQueue) cut(end int64) {
 	whole := q.keys

@@ -160,7 +160,7 @@ func TestWritesAllocateNothing(t *testing.T) {
 		_ = eng.Set(1, key, []byte("a"), 0)
 		_ = eng.Set(1, key, []byte("b"), 0)
 		_, _ = eng.Delete(1, key)
-	}); allocs > 0 || l.backlogKeys.Load() != int64(n) {
+	}); allocs > 0 || l.backlogKeys.Load() != 2*int64(n) { // a comparison and an invalidation each
 		t.Errorf("%v allocations, %d owed keys", allocs, l.backlogKeys.Load())
 	}
 }

@@ -386,4 +386,19 @@ func shared(from, to *site, prefix string, n int) []string {
 	return all
 }
 
+// added is shared for a backlog that is too small for a comparison of each key.
+func added(from, to *site, prefix string, n int) []string {
+	from.t.Helper()
+
+	all := keys(prefix, n)
+	for _, key := range all {
+		from.want("OK", "SET "+key+" old NX")
+	}
+
+	pass(warm + time.Duration(n)*100*time.Microsecond)
+	to.wantHolding(n, "old", all)
+
+	return all
+}
+
 func invalidationsOnly(o *node.Options) { o.LinkBytes = -1 }
