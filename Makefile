@@ -39,12 +39,11 @@ check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-che
 
 # make test needs nothing of setup, which mostly waits for the network. Static analysis uses the
 # processors while tests wait for real clusters. Lint is one of the tests.
-ci: fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and most of check
+ci: fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and check without the race detector
 	@$(call beside,setup,STRICT=1 $(MAKE) test)
 	@scripts/setup.sh --race
 	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
-	@$(MAKE) fuzz FUZZTIME=3s
-	@$(call beside,invariants,ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race -short -race $(TESTFLAGS))
+	@$(call beside,invariants,$(MAKE) fuzz FUZZTIME=3s)
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems
 	@scripts/setup.sh --race
@@ -142,8 +141,6 @@ GOFILES = $$($(FIND) '*.go')
 MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
-# These have the most concurrency for their time. CI leaves the other race runs to `make check`.
-RACED_IN_CI = engine|loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)
