@@ -37,6 +37,8 @@ type firstLoad struct {
 	snapshot string
 	dir      string // where the load is noted
 	ownsDir  bool   // nothing else is in it
+	resumes  bool   // an earlier load was killed, and may have left a warm file
+	warmDir  string
 	log      *slog.Logger
 }
 
@@ -47,14 +49,15 @@ func findFirstLoad(c *config.Config) *firstLoad {
 		return nil
 	}
 
-	l := &firstLoad{snapshot: c.Redis.Snapshot, dir: cmp.Or(o.DataDir, c.Redis.NodeDir), log: o.Logger}
+	l := &firstLoad{snapshot: c.Redis.Snapshot, dir: cmp.Or(o.DataDir, c.Redis.NodeDir), warmDir: o.WarmDir, log: o.Logger}
+	l.resumes = !isAbsent(l.path(loadingFile))
 	l.ownsDir = (l.dir == c.Redis.NodeDir) || isAbsent(l.dir)
 
 	if isAbsent(l.snapshot) {
 		_ = os.Remove(l.path(loadingFile)) // if it is there, the user has chosen to start empty
 		return nil
 	}
-	if slices.ContainsFunc([]string{l.dir, c.Redis.NodeDir, o.WarmDir}, hasServed) {
+	if !l.resumes && slices.ContainsFunc([]string{l.dir, c.Redis.NodeDir, o.WarmDir}, hasServed) {
 		return nil
 	}
 
@@ -155,6 +158,11 @@ func (l *firstLoad) failure(err error) error {
 // undo removes what a start has left that has served nobody, so that the next one is a first start too.
 func (l *firstLoad) undo() {
 	if l == nil {
+		return
+	}
+
+	// The warm file of a killed load would pass for that of a node which has served, unless loadingFile stays.
+	if l.resumes && (!l.ownsDir || (l.warmDir != "")) {
 		return
 	}
 

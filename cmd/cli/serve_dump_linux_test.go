@@ -87,6 +87,16 @@ func TestLoadedKeysOutlastACleanStopAndAKilledLoadStartsOver(t *testing.T) {
 	}
 }
 
+func TestWarmFileOfAKilledLoadDoesNotPassForAFinishedOne(t *testing.T) {
+	h := newRedisHome(t, onSocket+"data-dir data\nwarm-dir warm")
+	start(t, h.command("redis-server redis.conf")).kill()
+	writeFile(t, h.path("data/"+loadingFile), "")
+	writeFile(t, h.path("dump.rdb"), snapshot(recordOfString("a", "loaded")))
+
+	start(t, h.command("redis-server redis.conf"))
+	contains(t, h.ask("get a"), "loaded")
+}
+
 func TestSnapshotThatCannotBeLoadedWholeStopsTheStartAndLeavesNothing(t *testing.T) {
 	good := recordOfString("a", "1")
 
