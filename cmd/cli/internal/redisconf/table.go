@@ -60,7 +60,7 @@ var refused = map[string]objection{
 	"min-replicas-to-write":     {"0", noQuorum},
 	"min-slaves-to-write":       {"0", noQuorum},
 	"rdma-port":                 {"0", "there is no RDMA; remove it, and connect by TCP"},
-	"rename-command":            {"", "a single node can remove a command, with \"\" as the new name, but none can be renamed; deny it instead, as in: user default on >PASSWORD ~* &* +@all -flushall -config -ring -delprefix"},
+	"rename-command":            {"", "a single node can remove a command, with \"\" as the new name, but none can be renamed; deny it instead, as in: user default on >PASSWORD ~* &* +@all -flushall -config"},
 	"replicaof":                 {"no one", noPrimary},
 	"sentinel":                  {"no", "there is no Sentinel; run a cluster with replicas 1, which fails over by itself"},
 	"slaveof":                   {"no one", noPrimary},

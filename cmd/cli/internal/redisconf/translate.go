@@ -132,18 +132,6 @@ func (t *translation) translate(d Directive) {
 	}
 }
 
-// Equivalents returns the commands of ring-cache that can do the harm of one of Redis's. A configuration
-// that was written for Redis does not know of them.
-func Equivalents(id command.ID) []command.ID {
-	switch id {
-	case command.Shutdown:
-		return []command.ID{command.RingStop, command.RingRestart}
-	case command.FlushAll:
-		return []command.ID{command.RingStop, command.DelPrefix}
-	}
-	return nil
-}
-
 // disable handles a rename-command that removes a command.
 func (t *translation) disable(d Directive) {
 	name := []byte(d.Args[0])
@@ -152,7 +140,11 @@ func (t *translation) disable(d Directive) {
 	switch {
 	case cmd != nil:
 		t.Disabled = append(t.Disabled, cmd.ID)
-		t.Disabled = append(t.Disabled, Equivalents(cmd.ID)...)
+
+		// KEYS is removed because it is slow, and SCAN still lists the keys. Unlike in an ACL, nobody could allow ours again.
+		if cmd.ID != command.Keys {
+			t.Disabled = append(t.Disabled, command.OwnEquivalents(cmd.ID)...)
+		}
 	case command.WhyOmitted(name) == "":
 		t.refuse(d, "there is no command %.64q; correct the name", name)
 	}
