@@ -53,7 +53,7 @@ var conversations = []conversation{
 	{name: "shard channel", before: "A: SSUBSCRIBE s1; A: SSUBSCRIBE s2", after: "B: SPUBLISH s1 1; A<; B: SPUBLISH s2 2; A<; A: SUNSUBSCRIBE s1; B: SPUBLISH s1 3"},
 	{name: "events of keys", before: "A: PSUBSCRIBE __keyspace@0__:event*", after: "B: SET event1 1; A<; B: SET event2 1 PX 1; A<; A<; A<; B: DEL event1; A<; A: PING"},
 	{name: "which events", after: "A: CONFIG GET notify-keyspace-events", outlasts: true},
-	{name: "receivers in a script", before: "A: SUBSCRIBE counted; B: SUBSCRIBE counted", after: "C: EVAL return(redis.call('publish','counted',1)) 0", differs: "`PUBLISH`"},
+	{name: "receivers in a script", before: "A: SUBSCRIBE counted; B: SUBSCRIBE counted", after: "C: EVAL return(redis.call('publish','counted',1)) 0"},
 	{name: "tracked keys stay", before: "A! HELLO 3; A: CLIENT TRACKING on" + numbered("; A: GET stays%d", 8), after: "A: PING", differs: "`CLIENT TRACKING`"},
 	{name: "tracked key changes", before: "A! HELLO 3; A: CLIENT TRACKING on; A! GET tracked", after: "B: SET tracked 1; A<", differs: "`CLIENT TRACKING`"},
 
@@ -166,7 +166,7 @@ func (in *installation) start(i int) {
 	args := []string{"serve", "--seeds", strings.Join(in.addrs[:3], ","), "--max-memory", "32mb", "--join-steps", "1",
 		"--data-dir", in.dir + "/" + strconv.Itoa(i), "--notify-keyspace-events", "KA"}
 	if i == theProxy {
-		args = []string{"proxy", "--upstream", strings.Join(in.addrs[:3], ","), "--timeout", "30s",
+		args = []string{"proxy", "--on-message-gap", "log", "--upstream", strings.Join(in.addrs[:3], ","), "--timeout", "30s",
 			"--users", "app on >pw ~app:* +@all;victim on >pw +@all"}
 	}
 
@@ -192,6 +192,7 @@ func (in *installation) settle(nodes int) {
 	in.cluster("wait", "--replicated", "--nodes", strconv.Itoa(nodes), "--timeout", "3m")
 }
 
+// The one server is never killed, and so closes no subscriber. To be compared with it, the proxy has on-message-gap: log.
 func TestProxyBehavesAsOneServer(t *testing.T) {
 	t.Parallel()
 	one := startRedis(t, "--notify-keyspace-events", "KA")
