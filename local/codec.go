@@ -21,7 +21,7 @@ type Codec[T any] interface {
 }
 
 // JSON returns a codec by encoding/json: for values whose encoding is not worth
-// writing by hand.
+// writing by hand. As the codec of keys, NewCache refuses it for a struct of which it would leave a part out.
 func JSON[T any]() Codec[T] { return jsonCodec[T]{} }
 
 type jsonCodec[T any] struct{}

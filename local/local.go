@@ -17,7 +17,7 @@
 //   - A write is visible to every read that begins after it has returned, and a
 //     delete too: there are no buffers between a call and the cache.
 //   - An entry with a TTL is never returned after its deadline, also when the
-//     wall clock is set meanwhile. The resolution is one millisecond.
+//     wall clock is set or the machine is suspended meanwhile. The resolution is one millisecond.
 //   - Get into a buffer with room and Set allocate nothing in this package.
 //   - All methods may be called by many goroutines at once, and after Close.
 //
@@ -29,8 +29,8 @@
 //     out a new value with every Get.
 //   - One process; entries outlive it only in Options.File, after Close. For several processes use the module's root
 //     package or the client.
-//   - The clock stands still while the machine is suspended; TTLs then last
-//     longer by that time.
+//   - Except on Linux, a wall clock that is set forward cannot be told from a suspend,
+//     and entries expire earlier by that step.
 package local
 
 import (
@@ -40,6 +40,7 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/lib/sleepclock"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -86,7 +87,7 @@ type Options struct {
 	// experiment.
 	Seed uint64
 	// Now is the clock, in milliseconds; it must never go back and must not
-	// block. Default: the wall clock at the start plus the time since then.
+	// block. Default: the wall clock at the start plus the time since then, suspends included.
 	Now func() int64
 	// File keeps the entries over a restart: Close leaves them there, and the
 	// next New with the same file and a like MaxMemory takes them over, with
@@ -142,7 +143,7 @@ func New(o Options) (*Bytes, error) {
 	}
 	realTime := o.Now == nil
 	if realTime {
-		o.Now = startClock()
+		o.Now = sleepclock.Start().Millis
 	}
 	e, err := engine.New(engine.Options{
 		MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy, Classes: o.Classes, Custom: o.Eviction, Seed: o.Seed, Now: o.Now, File: o.File,
@@ -155,13 +156,6 @@ func New(o Options) (*Bytes, error) {
 		e.SetServing(uint16(slot), true)
 	}
 	return &Bytes{e: e}, nil
-}
-
-// startClock returns a clock that no step of the wall clock changes.
-func startClock() func() int64 {
-	start := time.Now()
-	base := start.UnixNano()
-	return func() int64 { return (base + int64(time.Since(start))) / int64(time.Millisecond) }
 }
 
 // Get appends the value of key to dst and returns it; ok says whether key is

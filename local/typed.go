@@ -42,6 +42,12 @@ func NewCache[K comparable, V any](o Options, c Codecs[K, V]) (*Cache[K, V], err
 	if c.Value == nil {
 		c.Value = defaultCodec[V]()
 	}
+	if _, isJSON := c.Key.(jsonCodec[K]); isJSON {
+		c.Key = jsonKeyCodec[K]{}
+		if err := checkJSONKey(reflect.TypeFor[K](), map[reflect.Type]bool{}); err != nil {
+			faults = append(faults, fmt.Errorf("%w: different keys would share an entry: %w, or give another Codecs.Key", ErrConfig, err))
+		}
+	}
 	if c.Key == nil {
 		faults = append(faults, fmt.Errorf("%w: keys of type %s have no default codec; give Codecs.Key", ErrConfig, reflect.TypeFor[K]()))
 	}

@@ -3,6 +3,8 @@ package selfcheck
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lib/sleepclock"
 )
 
 // Clock is wall time at start plus the time elapsed since, counted by a clock
@@ -23,7 +25,7 @@ const suspendNoise = 50 * time.Millisecond
 
 // NewClock starts a clock. now replaces the real time in tests.
 func NewClock(now func() time.Time) *Clock {
-	return &Clock{start: time.Now(), boot: bootTime(), now: now}
+	return &Clock{start: time.Now(), boot: int64(sleepclock.SinceBoot()), now: now}
 }
 
 // TickWith moves the ticks of Check and of the gate to those of a timer that fires at t and at every
@@ -77,7 +79,7 @@ func (c *Clock) Refresh() {
 	if c.now != nil || c.boot == 0 {
 		return
 	}
-	missed := bootTime() - c.boot - int64(time.Since(c.start))
+	missed := int64(sleepclock.SinceBoot()) - c.boot - int64(time.Since(c.start))
 	if missed-c.suspended.Load() > int64(suspendNoise) {
 		c.suspended.Store(missed)
 	}
