@@ -75,6 +75,7 @@ type Service struct {
 	copies    copies
 	scan      sizeScan
 	refusals  refusals
+	relief    reliefWatch
 	recording atomic.Pointer[recording]
 	window    atomic.Pointer[[]hotkey.Count] // the last one
 	changes   atomic.Uint64                  // of level
@@ -113,6 +114,7 @@ func (s *Service) endWindow(top []hotkey.Count) {
 	for source, t := range trackers {
 		s.journal.observe(now, source, t.Top())
 	}
+	s.reportUnrelieved(now)
 	copies, refusal, recording := s.copies.expire(now), s.reportRefusal(now), s.running(s.recording.Load())
 	if copies || refusal || recording || len(trackers) > 1 {
 		s.own.Wake()

@@ -71,6 +71,7 @@ var rules = []rule{
 	{name: "uncopied", member: uncopied},
 	{name: "spared_bound", member: nearSparedBound},
 	{name: "redirected", member: redirected},
+	{name: "hot_unrelieved", member: hotUnrelieved},
 	{name: "after_crash", member: afterCrashDiffers, aside: true},
 	{name: "replica_memory", member: replicaMemoryDiffers, aside: true},
 	{name: "keys_lost_earlier", cluster: keysLostEarlier, aside: true},

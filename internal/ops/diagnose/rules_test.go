@@ -173,6 +173,7 @@ var scenarios = []struct {
 		c.SetStatus(source(victim), Status{SparedBound: 10})
 	}},
 	{"redirected", victim, "old_slot_table", "", set(h.Values{}, event.New(event.Redirected, "10.0.0.9:4711", "Lettuce"))},
+	{"hot_unrelieved", victim, "no_consent", "", set(h.Values{}, event.New(event.HotKeyUnrelieved, 12, 35_000, "sku:*"))},
 	{"unsupported", "", "", "", set(h.Values{}, event.New(event.Unsupported, "BRPOP", event.ReasonOmitted, "10.0.0.9:4711"))},
 	{"unsupported_earlier", "", "", "", func(c *cluster) {
 		c.record(event.New(event.Unsupported, "EXEC", event.ReasonCrossSlot, "10.0.0.9:4711"))

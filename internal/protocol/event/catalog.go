@@ -75,6 +75,8 @@ const (
 	CompressRules Code = "compress.rules"
 	KeyClasses    Code = "classes.changed"
 
+	HotKeyUnrelieved Code = "hotkey.unrelieved"
+
 	OutageDeclared Code = "outage.declared"
 	OutageEnded    Code = "outage.ended"
 
@@ -97,6 +99,9 @@ const RedirectedEveryMS = 5 * 60_000
 
 // StrainEveryMS is the same for Throttled and HeavyClients.
 const StrainEveryMS = 60_000
+
+// UnrelievedEveryMS is the same for HotKeyUnrelieved.
+const UnrelievedEveryMS = 2 * 60_000
 
 // SparedUnreadEveryMS is the same for SparedUnread.
 const SparedUnreadEveryMS = 10 * 60_000
@@ -185,6 +190,8 @@ var catalog = map[Code]struct {
 	CompressRules: {0, "a rule of compression was changed", "已修改一条压缩规则"},
 	KeyClasses:    {0, "the key class {0} was changed", "已修改键类别 {0}"},
 	HotKey:        {0, "a key of slot {0} is hot: {1} requests a second", "槽 {0} 出现热点键：每秒 {1} 次请求"},
+
+	HotKeyUnrelieved: {0, "no client keeps a hot key of slot {0} ({2}) in memory: {1} reads a second", "槽 {0} 的热点键（{2}）未被客户端缓存：每秒 {1} 次读取"},
 
 	OutageDeclared: {0, "an outage of the database was declared for {0}", "已声明数据库故障，时长 {0}"},
 	OutageEnded:    {0, "a declared outage of the database was ended", "已结束声明的数据库故障"},
