@@ -3,12 +3,10 @@ package ringcache
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/sdk/group"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 )
@@ -17,6 +15,10 @@ import (
 // loads it, once for the whole cluster. Make the same group on every node. It is safe for
 // concurrent use and ends with its Node. For types, batches, policies and metrics, use a
 // client.Cache on the node instead: see client.Options.Node.
+//
+// Set, Invalidate and Clear return when every member has dropped the old value from its hot cache. That takes a
+// round trip, or up to HotTTL while a member is silent, joins or leaves. After nil, no Get returns the old
+// value, unless MaxStale or HotAge allows it.
 type Group struct{ g *group.Group }
 
 // LoadFunc reads a value from its origin, or returns an error that wraps ErrNotFound. It
@@ -54,8 +56,8 @@ type GroupOptions struct {
 	// hang or slow each other down. To exempt single errors, see [KeyError].
 	NoBackoff bool
 	// HotTTL is how long this node answers from its hot cache, which has the keys of other
-	// nodes that it reads often. It may miss another node's Set or Invalidate for that
-	// long. 500 ms by default; negative switches the hot cache off. With the default, a key that
+	// nodes that it reads often. It is also the longest that a write waits for a silent
+	// member, so give all nodes the same. 500 ms by default; negative switches the hot cache off. With the default, a key that
 	// its owner finds hot moves to the node's near cache, which usually hears of changes at once.
 	HotTTL time.Duration
 	// HotBytes bounds the hot cache and the values kept for MaxStale, beside Options.MaxMemory; 16 MiB by default.
@@ -87,7 +89,7 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 	if err != nil {
 		return nil, err
 	}
-	g, err := group.New(n.n, store, loader.Config[string, []byte]{
+	g, err := group.New(n.n, node.GroupMembers(n.n), store, loader.Config[string, []byte]{
 		Name: name, Version: o.Version, HotAge: o.HotAge, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
 		MaxStale: o.MaxStale, LoadRate: o.LoadRate, InvalidateAgain: o.InvalidateAgain, NoBackoff: o.NoBackoff,
 		HotTTL: cmp.Or(o.HotTTL, group.DefaultHotTTL), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
@@ -108,15 +110,14 @@ func (g *Group) Get(ctx context.Context, key string) ([]byte, error) { return g.
 
 // Set stores a value of up to 64 MiB; no load that is under way can overwrite it.
 func (g *Group) Set(ctx context.Context, key string, value []byte) error {
-	return g.g.Cache.Set(ctx, key, value, loader.Entry{})
+	return g.g.Set(ctx, key, value)
 }
 
 // Invalidate deletes keys and keeps loads that are under way from storing their results.
 // Deletes that fail match ErrDeletePending if they are repeated in the background, and otherwise
 // ErrDeleteLost.
 func (g *Group) Invalidate(ctx context.Context, keys ...string) error {
-	failed, err := g.g.Cache.Invalidate(ctx, keys)
-	return errors.Join(slices.AppendSeq([]error{err}, maps.Values(failed))...)
+	return g.g.Invalidate(ctx, keys)
 }
 
 // Flush waits until the group's failed and delayed deletes are done. If ctx ends first, or any were
@@ -125,7 +126,7 @@ func (g *Group) Flush(ctx context.Context) error { return g.g.Flush(ctx) }
 
 // Clear invalidates every key that begins with the group's name and a colon. It scans all
 // keys of all nodes, and returns ErrUnavailable if slots moved meanwhile.
-func (g *Group) Clear(ctx context.Context) error { return g.g.Cache.Clear(ctx) }
+func (g *Group) Clear(ctx context.Context) error { return g.g.Clear(ctx) }
 
 // GroupStats counts what a group has done on one node.
 type GroupStats struct {

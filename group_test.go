@@ -98,7 +98,7 @@ func TestGroupLoadsOnceAtTheOwner(t *testing.T) {
 	})
 }
 
-func TestGroupHotCacheIsBrieflyStaleButSeesOwnWrites(t *testing.T) {
+func TestGroupHotCacheAnswersUntilAWrite(t *testing.T) {
 	withGroups(t, func(c *groupCluster) {
 		key := c.key("k", "b")
 		for range 100 {
@@ -108,7 +108,6 @@ func TestGroupHotCacheIsBrieflyStaleButSeesOwnWrites(t *testing.T) {
 			c.Errorf("%+v", s)
 		}
 		c.ok(c.b.Set(c.Context(), key, []byte("set")))
-		<-time.After(500 * time.Millisecond)
 		c.gets(c.a, key, "set")
 		c.ok(c.a.Invalidate(c.Context(), key))
 		c.gets(c.a, key, "b2")

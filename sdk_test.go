@@ -39,7 +39,7 @@ func openSquares(t *testing.T, o client.Options) *squares {
 	t.Cleanup(func() { s.client.Close() })
 
 	s.Cache, err = client.NewCache(s.client, client.CacheOptions[int, int]{
-		Name: "square", Version: "2", Loader: client.BatchLoaderFunc[int, int](s.load),
+		Name: "square", Version: "2", MaxStale: time.Minute, Loader: client.BatchLoaderFunc[int, int](s.load),
 	})
 	if err != nil {
 		t.Fatal(err)

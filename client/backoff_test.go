@@ -162,17 +162,3 @@ func TestNoRateWaitRefusesAtOnce(t *testing.T) {
 		w.equal("at once", time.Since(began) < 20*ms, true)
 	})
 }
-
-func TestCloseFailsAProgramThatNeverAskedAboutDeletes(t *testing.T) {
-	for _, maxStale := range []time.Duration{0, time.Minute} {
-		inWorld(t, 1, func(w *world) {
-			raw := w.connect(client.Options{})
-			c := w.cacheOn(raw, options{MaxStale: maxStale})
-			w.Refuse()
-			w.matches(c.Invalidate(w.Context(), "k"), client.ErrDeletePending)
-
-			w.equal("Close fails", raw.Close() != nil, maxStale > 0)
-			w.equal("warnings", w.log.count("closed with failed deletes"), 1)
-		})
-	}
-}

@@ -19,8 +19,8 @@ import (
 // Change the origin first, then call Invalidate. A Get that begins after Invalidate has
 // returned nil, in any process, never sees a value whose load began before. docs/develop/sdk.md
 // lists the exceptions: MaxStale and ServeStale during failures,
-// crashes with replicas, split clusters, and hot keys, which
-// other processes may answer from memory for a moment longer (see [Near]).
+// crashes with replicas, split clusters, and hot keys, where other processes
+// are allowed to answer them from memory (see [Near]).
 type Cache[K comparable, V any] struct {
 	client *Client
 	core   *loader.Cache[K, V]
@@ -43,6 +43,7 @@ func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V
 	if c.nears[failover.Primary] != nil {
 		config.Near, config.Clone = c.hotKey, o.Clone
 		config.Failing = c.failing
+		config.MayLag = nearcache.TypedMayLag
 	}
 	config.Decide = func(ctx context.Context, f loader.Failure) loader.Decision {
 		return decide(ctx, c.policies.find(f.Key, *cache.policy.Load()), Failure(f))
@@ -65,7 +66,7 @@ type Source string
 const (
 	SourceCluster  Source = "cluster"  // the key's owner
 	SourceNear     Source = "near"     // this process's near cache
-	SourceCopy     Source = "copy"     // a replica, because the owner did not answer
+	SourceCopy     Source = "copy"     // a replica, by MaxStale, because the owner did not answer
 	SourceLoader   Source = "loader"   // the origin
 	SourceStale    Source = "stale"    // an old value, by MaxStale, StaleIfError or ServeStale
 	SourceNegative Source = "negative" // a cached ErrNotFound

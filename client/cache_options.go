@@ -23,12 +23,9 @@ type CacheOptions[K comparable, V any] struct {
 	Loader Loader[K, V]
 	// Key turns a key into text, a different one for each key. It is needed unless K is a
 	// string, an integer, an encoding.TextMarshaler, or a struct of those and of bools, floats and
-	// arrays. A struct is spelt "ID=7:Tenant=acme", with %, :, = and braces escaped as in a URL.
+	// arrays. A struct is spelt "ID=7:Tenant=acme", with %, :, = and braces escaped as in a URL. So is one
+	// that embeds a TextMarshaler beside other fields, whatever MarshalText would say.
 	Key func(K) string
-	// ExactKeys mends two spellings that are otherwise kept for the entries of earlier releases: a
-	// leading # is not doubled, and a struct that embeds a TextMarshaler beside other fields is spelt
-	// by all its fields. All processes must agree on it. Plain implies it.
-	ExactKeys bool
 	// Tags, if set, returns the tags of a key's entry; see [Cache.InvalidateTags].
 	Tags func(K) []string
 	// Codec encodes values. By default string and []byte are stored as they are, and
@@ -46,6 +43,10 @@ type CacheOptions[K comparable, V any] struct {
 	// those up to MaxStale past their TTL. Loads for the keys of a failed node are rationed, and
 	// callers without an old value wait for their turn within their deadline. Policy, StaleIfError
 	// and LoadRate each replace their part of this; see docs/reference/sdk.md.
+	//
+	// It also lets a replica answer while the owner is unreachable or has been silent for 300 ms, if the
+	// replica is at most MaxStale behind and has this Client's own writes. That never applies under
+	// [Fresh] or in a Loader.
 	MaxStale time.Duration
 	// SecondLook repeats a read whose reply is late before the origin or the Policy is asked, so that
 	// a node's short pause causes no loads. That takes up to 200 ms, and at most a third of the caller's
@@ -196,7 +197,7 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, MaxLoads: o.MaxLoads, NoLease: o.NoLease,
 		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize, HotAge: o.HotAge,
 		MaxStale: o.MaxStale, StaleAfter: o.StaleAfter, InvalidateAgain: o.InvalidateAgain, Version: o.Version, Tags: o.Tags,
-		Plain: o.Plain, VerbatimKeys: o.ExactKeys, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait, SecondLook: o.SecondLook,
+		Plain: o.Plain, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait, SecondLook: o.SecondLook,
 	}
 	if o.Loader != nil {
 		c.Load, c.LoadMany = hooked(h, o.Name, o.Loader)
@@ -211,7 +212,7 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 		c.Number = func(k K) int64 { return reflect.ValueOf(k).Int() }
 	}
 	var err error
-	c.Key, err = keyEncoder(o.Key, o.ExactKeys || o.Plain)
+	c.Key, err = keyEncoder(o.Key)
 	switch o.Compression {
 	case S2:
 		c.Compression = loader.S2

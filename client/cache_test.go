@@ -418,7 +418,7 @@ func TestKeysAndCodecs(t *testing.T) {
 		roundTrip(w, int8(-4), "c:-4", &struct{ Name string }{"Ada"}, nil)
 		roundTrip(w, time.March, "c:3", "\xff", nil)
 		roundTrip(w, uint64(1<<63), "c:9223372036854775808", []byte{}, nil)
-		roundTrip(w, "#part", "c:##part", *big.NewInt(5), nil)
+		roundTrip(w, "#part", "c:#part", *big.NewInt(5), nil)
 		roundTrip(w, netip.IPv6Loopback(), "c:::1", time.Unix(5, 0).UTC(), client.Binary[time.Time]())
 		w.fails(w.process(options{}), strings.Repeat("k", 5000), client.ErrTooLarge)
 	})

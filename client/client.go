@@ -21,9 +21,8 @@
 //     nothing was sent to, writes are retried too.
 //
 // What it does not promise: a write that failed with ErrUnavailable may have
-// been executed, or may be executed a little later. And typed caches answer a
-// hot key from this process's memory, so it may briefly lag behind the writes of
-// other clients. Get, MGet and GetMany do that only on request; see [Near].
+// been executed, or may be executed a little later. A read lags behind an
+// acknowledged write only if somebody has allowed that; see [Near] and CacheOptions.MaxStale.
 //
 // It owns the typed operations, splitting many keys over nodes and the errors.
 // It never places slots. A Client is safe for
@@ -65,6 +64,8 @@ type Client struct {
 	node   *embedded.Node // nil without Options.Node
 	detach func()         // likewise
 
+	writes *ownWrites
+
 	// What the typed caches share.
 	store        *store
 	loads        *loader.Runtime
@@ -93,6 +94,7 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 	}
 	c := &Client{remember: o.StaleBytes >= 0, hooks: slices.Clone(o.Hooks), log: cmp.Or(o.Logger, slog.Default()),
 		closeTimeout: cmp.Or(o.CloseTimeout, loader.DefaultCloseTimeout), policies: policies{file: rules, set: map[string]Policy{}}}
+	c.writes = newOwnWrites()
 	if o.Node != nil {
 		c.node = o.Node.Embedded()
 		no.ReportLocally = c.node.Report
@@ -108,10 +110,7 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 		c.store.ownKeys = o.DB == 0
 		c.store.pings = o.Timeout > pingTimeout
 	}
-	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes)
-	if o.CloseTimeout != 0 {
-		c.loads.ReportLosses()
-	}
+	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes, nil)
 	life, stop := context.WithCancel(context.Background())
 	c.stop = stop
 	c.watchers.Go(func() { c.store.watch(life) })
@@ -159,7 +158,8 @@ func (c *Client) connect(ctx context.Context, o Options, ro respclient.RouterOpt
 		return true
 	}
 	if c.standby != nil {
-		return c.standby.Start(ctx, failover.Options{Routers: c.routers, Spares: c.parts, Log: c.log, Moved: c.moved, Deleted: c.wrote}, goOn)
+		deleted := func(key string) { c.wrote(key, true) }
+		return c.standby.Start(ctx, failover.Options{Routers: c.routers, Spares: c.parts, Log: c.log, Moved: c.moved, Deleted: deleted}, goOn)
 	}
 	if err = c.routers[failover.Primary].Refresh(ctx); err != nil && goOn(err) {
 		return nil
@@ -180,9 +180,7 @@ func (c *Client) disconnect() {
 // Then it breaks the connections and waits for the goroutines of the client.
 // Calls under way and later ones fail with ErrClosed. Closing twice does nothing.
 //
-// Invalidations of typed caches that are lost are logged. Close also returns them as a *FlushError if
-// CloseTimeout is set, Flush was ever called, or a cache has MaxStale or InvalidateAgain. Otherwise it
-// always returns nil.
+// Invalidations of typed caches that are lost are logged, and returned as a *FlushError.
 func (c *Client) Close() error {
 	if c.detach != nil {
 		defer c.detach()
@@ -206,13 +204,10 @@ func (c *Client) close(timeout time.Duration) error {
 	lost := flushError(c.loads.Close())
 	c.store.breakers.keepOnly(nil)
 	if lost != nil {
-		c.log.Warn("cache closed with failed deletes; old values may be served until they expire", "keys", c.loads.PendingDeletes(), "error", lost)
+		c.log.Warn("cache closed with failed deletes; old values may be served until they expire", "keys", c.loads.PendingDeletes(), "error", loader.ForLog(lost, ""))
 	}
 	c.standby.Close()
 	c.disconnect()
-	if !c.loads.ReportsLosses() {
-		return nil
-	}
 	return lost
 }
 

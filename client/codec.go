@@ -86,7 +86,7 @@ func defaultCodec[V any]() Codec[V] {
 }
 
 // keyEncoder returns the function that turns keys into text.
-func keyEncoder[K comparable](own func(K) string, verbatim bool) (func(K) (string, error), error) {
+func keyEncoder[K comparable](own func(K) string) (func(K) (string, error), error) {
 	t := reflect.TypeFor[K]()
 	switch zero := reflect.Zero(t); {
 	case own != nil:
@@ -97,7 +97,7 @@ func keyEncoder[K comparable](own func(K) string, verbatim bool) (func(K) (strin
 		return func(k K) (string, error) { return strconv.FormatInt(reflect.ValueOf(k).Int(), 10), nil }, nil
 	case zero.CanUint():
 		return func(k K) (string, error) { return strconv.FormatUint(reflect.ValueOf(k).Uint(), 10), nil }, nil
-	case verbatim && embedsText(t) && t.NumField() > 1:
+	case textHidesFields(t), (t.Kind() == reflect.Pointer) && textHidesFields(t.Elem()):
 		return structKey[K]()
 	case reflect.PointerTo(t).Implements(textMarshaler):
 		return func(k K) (string, error) { return keyText(&k) }, nil

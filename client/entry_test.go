@@ -76,7 +76,7 @@ func TestStructKeysCannotCollide(t *testing.T) {
 		time.Time
 	}
 	inWorld(t, 1, func(w *world) {
-		c := typed(w, client.CacheOptions[key, int]{ExactKeys: true})
+		c := typed(w, client.CacheOptions[key, int]{})
 		name, err := c.Key(key{"a:{b}", 7, place{netip.IPv6Loopback(), [2]string{"x", "%"}}, time.Unix(0, 0)})
 		w.ok(err)
 		w.equal("key", name, "c:ID=7:Tenant=a%3A%7Bb%7D:Time=1970-01-01T00%3A00%3A00Z:at.Addr=%3A%3A1:at.path.0=x:at.path.1=%25")
@@ -152,7 +152,7 @@ func TestPlainEntriesAreSharedWithOtherLanguages(t *testing.T) {
 
 func TestDelFromAnotherLanguageMissesAKeyThatBeginsWithAHash(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
-		c := w.process(options{ExactKeys: true})
+		c := w.process(options{})
 		w.ok(c.Set(w.Context(), "#go", "old"))
 		_, err := w.connect(client.Options{}).Remove(w.Context(), "c:#go")
 		w.ok(err)

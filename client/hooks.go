@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
@@ -150,7 +151,7 @@ func (c *Client) observer(cache string) func(loader.Event, string, error) {
 			return
 		}
 		if now, until := time.Now().Unix(), quietUntil[e].Load(); now >= until && quietUntil[e].CompareAndSwap(until, now+10) {
-			c.log.Warn(events[e].warning, "cache", cache, "key", key[:min(len(key), maxKeyInError)], "error", err)
+			c.log.Warn(events[e].warning, "cache", cache, "key", keypattern.Redact(key), "error", loader.ForLog(err, key))
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (c *Client) SetMany(ctx context.Context, items map[string][]byte, ttl time.
 	}))
 	f := faults{op: "SET", total: len(items)}
 	for i := range results {
-		c.wrote(groups[i].keys[0])
+		c.wrote(groups[i].keys[0], results[i].Err == nil)
 		if res := &results[i]; res.Err != nil || res.Value.Kind != resp.SimpleString {
 			f.add(groups[i].keys, res)
 		}
@@ -206,8 +206,10 @@ func (c *Client) Remove(ctx context.Context, keys ...string) (int, error) {
 	results := c.callAll(ctx, groups, deleting, requests(groups, false, func(q request, g *group) request {
 		return q.keyed("DEL", g.keys)
 	}))
-	for _, key := range keys {
-		c.wrote(key)
+	for i := range results {
+		for _, key := range groups[i].keys {
+			c.wrote(key, results[i].Err == nil)
+		}
 	}
 	f, n := faults{op: "DEL", total: total}, 0
 	for i := range results {

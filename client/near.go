@@ -24,31 +24,32 @@ import (
 // the writes of others (1 s if it came from a copy on another node), and never behind those of
 // this Client. See docs/develop/hot-keys.md.
 //
-// Typed caches get these values by default. The Client's own Get, MGet and GetMany get them only with
-// NearPlain, NearAll or [AllowNear], or if a hot-key rule or pin that somebody wrote covers the key.
-// Otherwise they never return a value older than an acknowledged write.
+// Nothing is kept unless somebody allows it: the program, by this option, [AllowNear] or
+// CacheOptions.HotAge, or an operator, by a hot-key rule or pin that covers the key. Other reads of a hot key
+// share their requests, and never return a value older than an acknowledged write.
 type Near uint8
 
 const (
-	NearHot   Near = iota // the default: keys that are hot, for as long as they are
+	NearRuled Near = iota // the default: hot keys that a rule or pin covers, for all reads
 	NearOff               // none: every read goes to the cluster
 	NearAll               // every key that is read, for all reads
 	NearPlain             // as NearHot, and also for Get, MGet and GetMany
+	NearHot               // as NearRuled, and for typed caches all keys that are hot
 )
 
-// Fresh returns a context whose reads reach the key's owner, past the near cache of the Client and
+// Fresh returns a context whose reads reach the key's owner, past replicas, the near cache of the Client and
 // that of a proxy. The context of a Loader is one.
 func Fresh(ctx context.Context) context.Context { return nearcache.Fresh(ctx) }
 
-// AllowNear returns a context in which Get, MGet and GetMany may answer a hot key from the near
-// cache. Fresh and NearOff prevail.
+// AllowNear returns a context in which typed caches, Get, MGet and GetMany may answer a hot key from
+// the near cache. Fresh and NearOff prevail.
 func AllowNear(ctx context.Context) context.Context { return nearcache.Allow(ctx) }
 
 // ForeignOptions concern hot keys in Redis and Valkey, where the Client has to find them itself.
 type ForeignOptions struct {
 	// Rules are hot-key rules, one a line as in docs/develop/hot-keys.md. They apply to this Client's own
 	// rates while no Centre answers. A rule that says never holds with a Centre too. Any other lets
-	// Get, MGet and GetMany answer its hot keys from the near cache.
+	// the near cache answer its hot keys.
 	Rules string
 	// Centre is the aggregator: a ring-cache cluster that adds up the counts of all clients and
 	// applies its rules. Only its connection options count. It need not be up at Open.
@@ -92,15 +93,15 @@ const minNearBytes = 4 << 10
 // near translates the options of the near cache; all faults at once.
 func (o Options) near() (nearcache.Options, error) {
 	f := o.Foreign
-	no := nearcache.Options{Bytes: o.NearBytes, All: o.Near == NearAll, Plain: o.Near == NearPlain, Log: cmp.Or(o.Logger, slog.Default()),
-		Variants: f.Variants, Source: cmp.Or(f.Name, "redis")}
+	no := nearcache.Options{Bytes: o.NearBytes, All: o.Near == NearAll, Plain: o.Near == NearPlain, Typed: o.Near == NearHot,
+		Log: cmp.Or(o.Logger, slog.Default()), Variants: f.Variants, Source: cmp.Or(f.Name, "redis")}
 	var faults []error
 	need := func(ok bool, format string, a ...any) {
 		if !ok {
 			faults = append(faults, fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, a...)))
 		}
 	}
-	need(o.Near <= NearPlain, "Near is %d; it must be NearHot, NearOff, NearAll or NearPlain", o.Near)
+	need(o.Near <= NearHot, "Near is %d; it must be NearRuled, NearHot, NearPlain, NearAll or NearOff", o.Near)
 	need(o.NearBytes == 0 || o.NearBytes >= minNearBytes, "NearBytes is %d; it must be at least %d (NearOff keeps nothing)", o.NearBytes, minNearBytes)
 	need(f.Variants <= hotkey.MaxSpread, "Foreign.Variants is %d, limit %d", f.Variants, hotkey.MaxSpread)
 	_, err := hotkey.ParseReport([][]byte{[]byte(no.Source)})
@@ -213,7 +214,7 @@ func (c *Client) tellNear(ops []loader.Op) {
 				n.Filled(op.Key)
 			}
 		} else {
-			c.wrote(op.Key)
+			c.wrote(op.Key, op.Err == nil)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (c *Client) call(ctx context.Context, key string, read bool, e failover.Eff
 	if read {
 		c.near(key).Saw(key, len(res.Value.Str))
 	} else {
-		c.wrote(key)
+		c.wrote(key, res.Err == nil)
 	}
 	return res
 }

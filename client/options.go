@@ -75,10 +75,6 @@ type Options struct {
 	StallAfter time.Duration
 	// Retry is RetryOnce by default; see NoRetry.
 	Retry Retry
-	// OwnersOnly keeps reads away from replicas. By default a replica answers while
-	// the owner is unreachable or has been silent for 300 ms (Stats.Copies); it may
-	// lack the writes of the owner's last milliseconds.
-	OwnersOnly bool
 	// MaxInFlight bounds the unanswered requests per node, 16384 by default.
 	// Above it calls fail at once with ErrOverloaded.
 	MaxInFlight int
@@ -95,7 +91,7 @@ type Options struct {
 	Dialer func(ctx context.Context, addr string) (net.Conn, error)
 
 	// Near says which values are kept in this process, and which reads get them. By default
-	// typed caches get those of hot keys.
+	// only those of hot keys that an operator's rule covers.
 	Near Near
 	// NearBytes bounds them, 64 MiB by default. A value above half of it is not kept.
 	NearBytes int
@@ -105,7 +101,7 @@ type Options struct {
 	// The remaining options concern typed caches, all of this Client together.
 
 	// CloseTimeout is how long Close waits for invalidations that are not done; 5 s by default,
-	// negative for not at all. If it is set, Close returns an error for those that are lost.
+	// negative for not at all. Close returns an error for those that are lost.
 	CloseTimeout time.Duration
 	// MaxLoads bounds the calls of Loaders that run at a time, 64 by default. Others
 	// wait for their turn. Where Loaders read other caches, each level has as many. A Cache
@@ -122,7 +118,7 @@ type Options struct {
 	// Hooks watch calls and events.
 	Hooks []Hook
 	// Logger gets changes of policies and breakers, and failures that callers may
-	// not notice; slog.Default() by default.
+	// not notice; slog.Default() by default. Of a key it gets only the prefix.
 	Logger *slog.Logger
 }
 
@@ -130,7 +126,7 @@ type Options struct {
 func (o Options) router() (respclient.RouterOptions, error) {
 	ro := respclient.RouterOptions{
 		Seeds: append([]string(nil), o.Seeds...), Timeout: o.Timeout,
-		NoRetry: o.Retry == NoRetry, OwnersOnly: o.OwnersOnly, RefreshEvery: o.RefreshEvery,
+		NoRetry: o.Retry == NoRetry, RefreshEvery: o.RefreshEvery,
 		Conn: respclient.Options{
 			Dialer: o.Dialer, Username: o.Username, Password: o.Password, DB: o.DB, ClientName: o.Name, Fresh: true,
 			DialTimeout: o.DialTimeout, StallAfter: o.StallAfter, MaxInFlight: o.MaxInFlight, MaxReply: o.MaxReply,

@@ -213,7 +213,7 @@ func TestReplicasAnswerBehindAnOpenBreaker(t *testing.T) {
 	inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: 1}, func(w *world) {
 		w.gets(w.process(options{}), "k", "v")
 		pass(10 * time.Second)
-		c := w.process(options{Policy: client.FailFast})
+		c := w.process(options{MaxStale: time.Minute, Policy: client.FailFast})
 		w.Freeze(w.Owner("c:k"))
 		w.trip(c, "k")
 		pass(200 * ms)
@@ -230,7 +230,7 @@ func TestFailingDeletesKeptReadsFromTheReplicas(t *testing.T) {
 	inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: 1}, func(w *world) {
 		w.gets(w.process(options{}), "{t}k", "v")
 		pass(10 * time.Second)
-		c := w.process(options{Policy: client.FailFast})
+		c := w.process(options{MaxStale: time.Minute, Policy: client.FailFast})
 		w.gets(c, "{t}k", "v")
 
 		w.Freeze(w.Owner("c:{t}k"))

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/sdk/failover"
 	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -108,8 +109,12 @@ func (c *Client) nearEither(key string) *nearcache.Cache {
 	return nil
 }
 
-// wrote tells both near caches, since the key's slot may move at any time.
-func (c *Client) wrote(key string) {
+// wrote tells both near caches, since the key's slot may move at any time. Only a confirmed
+// write keeps reads from replicas: those that fail in an outage would soon have covered every slot.
+func (c *Client) wrote(key string, confirmed bool) {
+	if confirmed {
+		c.writes.note(ring.SlotString(key))
+	}
 	c.nears[failover.Primary].Wrote(key)
 	if c.standby != nil {
 		c.nears[failover.Standby].Wrote(key)
@@ -118,6 +123,7 @@ func (c *Client) wrote(key string) {
 
 // ran is wrote for any command.
 func (c *Client) ran(args [][]byte) {
+	c.writes.noteCommand(args)
 	for _, n := range c.nears {
 		n.Ran(args)
 	}

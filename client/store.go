@@ -44,7 +44,7 @@ type suspect struct {
 	slot   int
 }
 
-func (s *store) Read(ctx context.Context, key string, now time.Time, mayLag bool) loader.Reply {
+func (s *store) Read(ctx context.Context, key string, now time.Time, leeway loader.Leeway) loader.Reply {
 	if s.ownKeys {
 		if r, done := s.readOwn(ctx, key); done {
 			return r
@@ -52,11 +52,12 @@ func (s *store) Read(ctx context.Context, key string, now time.Time, mayLag bool
 	}
 	buf := s.c.buffer()
 	defer s.c.recycle(buf)
-	buf.b = buf.b.begin(2).str(s.get(ctx, key, mayLag)).str(key)
+	buf.b = buf.b.begin(2).str(s.get(ctx, key, leeway.Near)).str(key)
 	q := respclient.Request{Slot: int(ring.SlotString(key)), Read: true, Tolerant: true, Now: now, Bytes: buf.b}
+	q.ReplicaAge = s.c.writes.narrow(uint16(q.Slot), leeway.Replica, now)
 	p, ok := s.admit(q)
 	if s.pings && s.breakers.count.Load() > 0 && s.breakers.isOpen(p.node) {
-		ok = s.c.routers[failover.Primary].HasCopy(uint16(q.Slot))
+		ok = (q.ReplicaAge > 0) && s.c.routers[failover.Primary].HasCopy(uint16(q.Slot))
 		q.Timeout = copyTimeout
 	}
 	res := respclient.Result{Addr: p.node, Err: errBreakerOpen}
@@ -159,7 +160,7 @@ func (s *store) sendWindows(ctx context.Context, ops []loader.Op, script bool) {
 		limit = min(max(len(sent)*windowBytes/received, 1), maxWindow)
 		first := sent[0]
 		slot := ring.SlotString(first.Key)
-		replica := first.Verb == loader.Read && s.c.router(slot).ReadsCopy(slot) && first.Node == s.c.owner(slot)
+		replica := first.Leeway.Replica > 0 && s.c.router(slot).ReadsCopy(slot) && first.Node == s.c.owner(slot)
 		if dead && !replica {
 			for i, op := range ops {
 				ops[i].Reply = s.reply(ctx, op.Verb, op.Key, &respclient.Result{Addr: first.Node, Err: errors.Unwrap(first.Err)})
@@ -174,19 +175,21 @@ func (s *store) send(ctx context.Context, via failover.Routers, ops []loader.Op,
 	var permits []permit
 	var requests []respclient.Request
 	var timeout time.Duration
+	now := time.Now()
 	if via == s.c.routers && loader.IsSecondLook(ctx) {
 		timeout = loader.SecondLookTime
 	}
 	for i := range ops {
 		op := &ops[i]
 		q := respclient.Request{Slot: int(ring.SlotString(op.Key)), Read: op.Verb == loader.Read, Tolerant: true, Timeout: timeout}
+		q.ReplicaAge = s.c.writes.narrow(uint16(q.Slot), op.Leeway.Replica, now)
 		p, ok := s.admit(q)
 		if !ok {
 			op.Reply = s.reply(ctx, op.Verb, op.Key, &respclient.Result{Addr: p.node, Err: errBreakerOpen})
 			continue
 		}
 		if op.Verb == loader.Read {
-			q.Bytes = resp.AppendCommandStrings(nil, s.get(ctx, op.Key, op.MayLag), op.Key)
+			q.Bytes = resp.AppendCommandStrings(nil, s.get(ctx, op.Key, op.Leeway.Near), op.Key)
 		} else {
 			q.Bytes = resp.AppendCommand(nil, op.Command(script)...)
 		}
@@ -250,7 +253,7 @@ func (s *store) SlotOwner(slot uint16) string { return s.c.owner(slot) }
 func (s *store) admit(q respclient.Request) (permit, bool) {
 	r := s.c.router(uint16(q.Slot))
 	p, ok := s.breakers.admit(r.Table().Addr(uint16(q.Slot)), q.Now)
-	return p, ok || q.Read && r.ReadsCopy(uint16(q.Slot))
+	return p, ok || (q.Read && (q.ReplicaAge > 0) && r.ReadsCopy(uint16(q.Slot)))
 }
 
 // report tells the breaker how a call went.
@@ -344,6 +347,7 @@ func (s *store) ByCluster(nodes []string) [][]string {
 }
 
 func (s *store) Cleared() {
+	s.c.writes.noteAll()
 	for _, n := range s.c.nears {
 		n.WroteAll()
 	}

@@ -22,18 +22,25 @@ type keyField struct {
 	text func(reflect.Value) (string, error)
 }
 
-// structKey returns the encoder of a struct: "Name=value" for each field, sorted by name and joined by
+// structKey returns the encoder of a struct, or of a pointer to one: "Name=value" for each field, sorted by name and joined by
 // colons. With the names in it, no change of the struct gives an old key a new meaning.
 func structKey[K comparable]() (func(K) (string, error), error) {
 	t := reflect.TypeFor[K]()
-	fields, err := keyFields(t, "", nil)
+	spelt := t
+	if t.Kind() == reflect.Pointer {
+		spelt = t.Elem()
+	}
+	fields, err := keyFields(spelt, "", nil)
 	if err != nil {
 		return nil, fmt.Errorf("%w: keys of type %v have no text form: %w; set CacheOptions.Key", ErrConfig, t, err)
 	}
 	slices.SortFunc(fields, func(a, b keyField) int { return cmp.Compare(a.name, b.name) })
 	return func(key K) (string, error) {
 		var b strings.Builder
-		whole := reflect.ValueOf(&key).Elem()
+		whole := reflect.Indirect(reflect.ValueOf(&key).Elem())
+		if !whole.IsValid() {
+			return "", fmt.Errorf("%w: the key is nil", ErrConfig)
+		}
 		for i, f := range fields {
 			text, err := f.text(descend(whole, f.path))
 			if err != nil {
@@ -109,6 +116,26 @@ func leafText(t reflect.Type) func(reflect.Value) (string, error) {
 		return func(v reflect.Value) (string, error) { return fmt.Sprintf("%x", v.Bytes()), nil }
 	}
 	return nil
+}
+
+// textHidesFields tells whether a struct's MarshalText may know only one of several fields. That of
+// struct{ time.Time; Tenant string } is the time's, and would give all tenants one key. So would that
+// of a struct which embeds this one and nothing else.
+func textHidesFields(t reflect.Type) bool {
+	var seen []reflect.Type // a struct can embed a pointer to itself
+	for embedsText(t) && !slices.Contains(seen, t) {
+		if t.NumField() > 1 {
+			return true
+		}
+
+		seen = append(seen, t)
+		t = t.Field(0).Type
+		if t.Kind() == reflect.Pointer {
+			t = t.Elem()
+		}
+	}
+
+	return false
 }
 
 // embedsText tells whether a struct may have its MarshalText from an embedded field, which knows

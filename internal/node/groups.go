@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/service"
@@ -25,6 +26,7 @@ import (
 type Group interface {
 	Version() string
 	Serve(key, ticket string, level int, w *resp.Writer)
+	Drop(names []string) (life time.Duration)
 	Drain(ctx context.Context)
 	Close() error
 }

@@ -21,7 +21,7 @@ func (n *Node) openNear() {
 func (n *Node) Near() *nearcache.Cache { return n.near }
 
 // getElsewhere is Get for a slot that is not served here. A failing owner is left to call, which
-// knows this node's replicas.
+// follows the slot to its next owner.
 func (n *Node) getElsewhere(ctx context.Context, key string) ([]byte, error) {
 	if n.OwnerAddr(key) == "" {
 		return bulk(n.call(ctx, "get", []byte(key)))

@@ -30,7 +30,7 @@ func (n *Node) openServices() {
 	add(&sparedCost{n: n})
 	add(faults)
 	add(w.openPrimacy())
-	add(&n.groups)
+	add(w.openGroups())
 	add(&n.inPlace)
 	add(&n.former)
 	add(&n.messageRelay)

@@ -35,7 +35,7 @@ func connect(ctx context.Context, o respclient.Options, door bool, addrs ...stri
 	open := func(db dbkey.DB) (*respclient.Router, error) {
 		conn := o
 		conn.DB = cmp.Or(int(db), o.DB)
-		r, err := respclient.NewRouter(respclient.RouterOptions{Conn: conn, Seeds: addrs, Manual: door, Timeout: callTimeout, OwnersOnly: true})
+		r, err := respclient.NewRouter(respclient.RouterOptions{Conn: conn, Seeds: addrs, Manual: door, Timeout: callTimeout})
 		if err == nil && door {
 			if err = r.Install([]respclient.Owned{{Last: ring.Slots - 1, Addr: addrs[0]}}); err != nil {
 				return nil, errors.Join(err, r.Close())

@@ -66,7 +66,7 @@ func (o *Options) batch() int { return min(batchKeys, batchBytes/o.Value) }
 func (s *side) inBatches(ctx context.Context, from, to int, do func(c *client.Client, from, to int) error) error {
 	var c *client.Client
 	err := retry(ctx, func() (err error) {
-		c, err = client.Open(ctx, client.Options{Near: client.NearOff, Seeds: s.nodeSet.addrs(), Timeout: batchTimeout, OwnersOnly: true})
+		c, err = client.Open(ctx, client.Options{Near: client.NearOff, Seeds: s.nodeSet.addrs(), Timeout: batchTimeout})
 		return err
 	})
 	if err != nil {

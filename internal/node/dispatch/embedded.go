@@ -46,8 +46,8 @@ type Call struct {
 	DB   dbkey.DB
 	Cmd  *command.Command
 	Args [][]byte
-	// FromCopy lets this node's copy of the slot answer a read.
-	FromCopy bool
+	// ReplicaAge lets this node's copy of the slot answer a read, unless it is more ms behind.
+	ReplicaAge int64
 }
 
 // Do appends the reply to a Call. It may wait, until ctx ends.
@@ -56,17 +56,17 @@ func (p Pass) Do(ctx context.Context, c Call, w *resp.Writer) {
 
 	switch {
 	case p.d.Refuses(c.Cmd, w):
-	case c.FromCopy && p.d.answerFromOwnCopy(&r):
+	case (c.ReplicaAge > 0) && p.d.answerFromOwnCopy(&r, c.ReplicaAge):
 	default:
 		p.d.execute(&r)
 	}
 }
 
-func (d *Dispatcher) answerFromOwnCopy(r *request) bool {
+func (d *Dispatcher) answerFromOwnCopy(r *request, age int64) bool {
 	slot, keys := d.slotOf(r.cmd, r.args)
 	r.slot = slot
 
-	return keys == exec.OneSlot && d.answerFromCopy(r)
+	return (keys == exec.OneSlot) && d.hasCopyWithin(slot, age) && d.answerFromCopy(r)
 }
 
 // The short paths spare the commonest calls a command and its reply. They apply no guard. If any might object, they do

@@ -12,7 +12,18 @@ import (
 
 // readCopy is answerFromCopy for a client that has asked for copies.
 func (d *Dispatcher) readCopy(r *request) bool {
-	return r.session != nil && (r.session.ReadOnly() || r.replicaAge() > 0) && d.answerFromCopy(r)
+	return (r.session != nil) && ((r.replicaAge() > 0) || acceptsAnyAge(r.session)) && d.answerFromCopy(r)
+}
+
+// acceptsAnyAge tells whether a session's READONLY is its program's wish. The SDK and the embedded node of
+// 0.3.0 send it unasked, whenever an owner is silent. The former has also said CLIENT CAPA fresh, and the latter is a peer.
+func acceptsAnyAge(s Session) bool { return s.ReadOnly() && !s.ReadsFresh() && !s.IsPeer() }
+
+// hasCopyWithin tells whether this node has copies of a slot that are at most age ms behind.
+func (d *Dispatcher) hasCopyWithin(slot uint16, age int64) bool {
+	of, ok := d.cluster.Barrier.Copies().Of(slot)
+
+	return ok && (d.cluster.Replicas.CurrentWithin(of, age) || d.bridgesRestart(of, slot, age))
 }
 
 // replicaAge is by how many ms a copy that answers may be behind; 0: there is no limit.

@@ -1,6 +1,6 @@
 // Package group owns loading missing keys at their owner, for embedded nodes. A group is a cache of
 // package loader on the SDK's own way to the cluster. For the keys of other nodes it delegates loads
-// and keeps hot values.
+// and keeps hot values, which a write recalls from all members.
 //
 // Correctness never depends on delegation. If the owner cannot do it, the asking node
 // does, and the lease still makes it the only one. Everything is safe for concurrent use.
@@ -45,6 +45,8 @@ type Group struct {
 
 	remote  loader.Call[string, []byte] // for the keys of other nodes
 	standIn standIn
+	members Members
+	copies  *recaller
 
 	node   Node
 	rt     *loader.Runtime
@@ -57,12 +59,14 @@ type Group struct {
 }
 
 // New starts a group. It sets the key and value encodings of o itself.
-func New(n Node, store loader.Store, o loader.Config[string, []byte], maxLoads, hotBytes int) (*Group, error) {
+func New(n Node, members Members, store loader.Store, o loader.Config[string, []byte], maxLoads, hotBytes int) (*Group, error) {
 	o.Key = func(key string) (string, error) { return key, nil }
 	o.Encode = func(dst, value []byte) ([]byte, error) { return append(dst, value...), nil }
 	o.Decode = func(b []byte) ([]byte, error) { return append([]byte{}, b...), nil }
 	o.Adopt = func(b []byte) []byte { return b }
 	g := &Group{node: n, jobs: map[string]*job{}}
+	g.members = members
+	g.copies = newRecaller(members, o.Name, o.HotTTL)
 	load := o.Load
 	o.Load = func(ctx context.Context, key string) ([]byte, error) {
 		if !n.Alone() { // values would be there for some keys only, since they do not travel to an owner
@@ -82,7 +86,7 @@ func New(n Node, store loader.Store, o loader.Config[string, []byte], maxLoads, 
 		o.Near = g.hotKey
 	}
 	g.remote = loader.Call[string, []byte]{Load: o.Load, Delegate: g.askOwner}
-	g.rt = loader.NewRuntime(store, maxLoads, hotBytes)
+	g.rt = loader.NewRuntime(store, maxLoads, hotBytes, g.copies.recall)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	var err error
 	if g.Cache, err = loader.New(g.rt, o); err != nil {
@@ -107,6 +111,9 @@ func (g *Group) Get(ctx context.Context, key string) ([]byte, error) {
 		g.Cache.GetStored(ctx, key, name, nil, &r)
 		countHit(r.Source, &g.LocalHits)
 	} else {
+		if g.members.Leaving() { // nobody would tell it of a change, so it keeps no copies
+			ctx = nearcache.ForLoader(ctx)
+		}
 		g.Cache.GetStored(ctx, key, name, &g.remote, &r)
 		countHit(r.Source, &g.PeerHits)
 	}
@@ -155,16 +162,15 @@ func asError(u *loader.Unflushed) error {
 func (g *Group) Drain(ctx context.Context) { g.rt.Drain(ctx, loader.DefaultCloseTimeout) }
 
 // Close ends the group's loads and waits for its goroutines. It returns
-// the deletes that are lost, or logs them; see loader.Runtime.ReportLosses.
+// the deletes that are lost, and logs them.
 func (g *Group) Close() error {
 	g.mu.Lock()
 	g.cancel()
 	g.mu.Unlock()
 	lost := g.rt.Close()
 	g.wg.Wait()
-	if lost != nil && !g.rt.ReportsLosses() {
-		g.Cache.Log.Warn("group closed with failed deletes", "group", g.Cache.Name, "error", lost)
-		return nil
+	if lost != nil {
+		g.Cache.Log.Warn("group closed with failed deletes", "group", g.Cache.Name, "error", loader.ForLog(lost, ""))
 	}
 	return asError(lost)
 }

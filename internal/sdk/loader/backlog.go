@@ -80,7 +80,7 @@ func (r *Runtime) sampleDeletes() (names []string) {
 // repeatDeletes goes on for as long as any delete succeeds.
 func (r *Runtime) repeatDeletes(ctx context.Context) {
 	for progress := true; progress; {
-		progress = slices.ContainsFunc(r.readAll(ctx, r.sampleDeletes(), atOwner), func(op Op) bool { return op.Err == nil })
+		progress = slices.ContainsFunc(r.readAll(ctx, r.sampleDeletes(), Leeway{}), func(op Op) bool { return op.Err == nil })
 	}
 }
 

@@ -37,7 +37,7 @@ type Config[K comparable, V any] struct {
 	TTL, SoftTTL, NegativeTTL, StaleIfError time.Duration
 	MaxStale, StaleAfter, InvalidateAgain   time.Duration
 	Version                                 string
-	Plain, VerbatimKeys                     bool
+	Plain                                   bool
 	Jitter                                  float64
 	LoadTimeout                             time.Duration
 	LoadRate, MaxLoads                      int
@@ -70,10 +70,13 @@ type Config[K comparable, V any] struct {
 	HotTTL time.Duration
 	// Near, if set, returns a hot key, or nil for an ordinary read.
 	Near func(ctx context.Context, name string) *nearcache.Key
+	// MayLag, if set, tells whether the value that is kept for a hot key may answer. If not, its readers only
+	// share their requests.
+	MayLag func(context.Context, *nearcache.Key) bool
 	// Failing, if set, tells that requests for a hot key must be left to the Store's breaker.
 	Failing func(*nearcache.Key) bool
 	HotAge  time.Duration
-	// Fresh, if set, tells the reads to which HotTTL does not apply; those of loaders are among them.
+	// Fresh, if set, tells the reads to which neither HotTTL nor replicas apply; those of loaders are among them.
 	Fresh func(context.Context) bool
 	// AskedFresh, if set, tells those that the user has marked so. MaxStale gives them nothing from memory.
 	AskedFresh func(context.Context) bool
@@ -156,7 +159,6 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	}
 	o.StaleIfError = min(o.StaleIfError, maxLife)
 	o.Patient = o.Patient || o.MaxStale > 0
-	o.VerbatimKeys = o.VerbatimKeys || o.Plain
 	o.NegativeTTL = cmp.Or(o.NegativeTTL, min(30*time.Second, o.TTL))
 	o.HotTTL = min(o.HotTTL, o.TTL)
 	o.Jitter = max(cmp.Or(o.Jitter, 0.1), 0)
@@ -196,9 +198,6 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	if faults != nil {
 		return nil, errors.Join(faults...)
 	}
-	if o.MaxStale > 0 || o.InvalidateAgain > 0 {
-		rt.ReportLosses()
-	}
 	if o.MaxStale > 0 {
 		rt.watchNodes(o.MaxStale)
 	}
@@ -217,9 +216,8 @@ func (c *Cache[K, V]) keepsHot(call *Call[K, V]) bool { return c.HotTTL > 0 && c
 
 func (c *Cache[K, V]) remembers(call *Call[K, V]) bool { return c.Remember || c.keepsHot(call) }
 
-// StoredKey returns the name under which a key is stored. Names with a single # after
-// the colon are the cache's own, so a leading # of the key is doubled. With VerbatimKeys it is
-// enough that each of them contains a random version.
+// StoredKey returns the name under which a key is stored. The cache's own names, such as those of
+// parts, have a # after the colon. A key may have one too: it cannot guess their random version.
 func (c *Cache[K, V]) StoredKey(key K) (string, error) {
 	if c.Number != nil {
 		var digits [20]byte
@@ -231,9 +229,6 @@ func (c *Cache[K, V]) StoredKey(key K) (string, error) {
 	text, err := c.Key(key)
 	if err != nil {
 		return "", fmt.Errorf("cache %s: encode the key: %w", c.Name, err)
-	}
-	if strings.HasPrefix(text, "#") && !c.VerbatimKeys {
-		text = "#" + text
 	}
 	if n := len(c.Name) + 1 + len(text); n > maxKey {
 		return "", fmt.Errorf("cache %s: %w: the key has %d bytes, limit %d; use a hash of it", c.Name, errs.ErrTooLarge, n, maxKey)

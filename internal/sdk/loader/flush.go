@@ -58,7 +58,11 @@ func (c *Cache[K, V]) removeLater(names []string) error {
 	for _, name := range names {
 		e.bytes += len(name) + 16
 	}
-	if c.rt.addEcho(e, c.InvalidateAgain, func() { c.remove(context.Background(), names) }) {
+	again := func() {
+		c.remove(context.Background(), names)
+		c.rt.recalled(context.Background(), names)
+	}
+	if c.rt.addEcho(e, c.InvalidateAgain, again) {
 		return nil
 	}
 	err := fmt.Errorf("%w: the second delete has no room among %d MiB of others, or the cache is closed", errs.ErrDeleteLost, maxEchoBytes>>20)
@@ -153,16 +157,8 @@ func (r *Runtime) report(keys []string) *Unflushed {
 
 // Flush waits for the deletes that were pending or delayed when it was called.
 func (r *Runtime) Flush(ctx context.Context) *Unflushed {
-	r.ReportLosses()
 	return r.report(r.flush(ctx))
 }
-
-// ReportLosses notes that the program cares for the fate of its deletes, so that closing should fail if
-// some are lost. Other programs may rely on a Close that always succeeds, and get a warning in the log.
-func (r *Runtime) ReportLosses() { r.reports.Store(true) }
-
-// ReportsLosses tells whether ReportLosses was called.
-func (r *Runtime) ReportsLosses() bool { return r.reports.Load() }
 
 func (r *Runtime) flush(ctx context.Context) (left []string) {
 	for _, e := range r.echoes.list() {

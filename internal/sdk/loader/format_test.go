@@ -53,7 +53,7 @@ var format1Entries = []struct {
 func TestFormat1StaysReadable(t *testing.T) {
 	for _, e := range format1Entries {
 		l := lookup{raw: []byte(e.raw)}
-		err := reader().unpack(t.Context(), &l, time.Unix(2, 0))
+		err := reader().unpack(t.Context(), &l, time.Unix(2, 0), 0)
 		if err != nil || l.state != e.state || string(l.data) != e.value || l.absent != (e.raw[1] == 'a') || l.written.Unix() != 1 {
 			t.Errorf("%q: state %d, %.20q, %v", e.raw, l.state, l.data, err)
 		}
@@ -105,7 +105,7 @@ func TestDecompressionBomb(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		err := c.unpack(t.Context(), &lookup{raw: []byte(raw)}, time.Now())
+		err := c.unpack(t.Context(), &lookup{raw: []byte(raw)}, time.Now(), 0)
 		runtime.ReadMemStats(&after)
 		if took := after.TotalAlloc - before.TotalAlloc; err == nil || took > 2<<20 {
 			t.Errorf("%s: took %d bytes, %v", name, took, err)
@@ -125,7 +125,7 @@ func FuzzEnvelope(f *testing.F) {
 			t.Errorf("the marker %q is not JSON", raw)
 		}
 		l := lookup{raw: raw}
-		err := c.unpack(t.Context(), &l, time.Now())
+		err := c.unpack(t.Context(), &l, time.Now(), 0)
 		if err != nil {
 			return
 		}

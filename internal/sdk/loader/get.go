@@ -54,6 +54,10 @@ type request[K comparable, V any] struct {
 	strict    bool           // it has been offered a derived value that is too old for it
 	aged      *nearcache.Key // keeps the answer, if set
 	result    Result[V]
+
+	// replicaAge is Leeway.Replica for all reads of the request. It is 0 in those of a flight, whose answer
+	// also goes to callers that accept no replica. Requests that are inspected together have the same.
+	replicaAge time.Duration
 }
 
 // Get returns the value of a key, and loads it if need be.
@@ -83,7 +87,7 @@ func (c *Cache[K, V]) GetStored(ctx context.Context, key K, name string, call *C
 	} else if c.keepsHot(call) && !c.Fresh(ctx) && c.fromMemory(name, began, r) {
 		return
 	}
-	reply := c.rt.read(ctx, name, began.time, firstRead)
+	reply := c.rt.read(ctx, name, began.time, Leeway{Near: true, Replica: c.replicaAge(ctx)})
 	if !c.usualHit(name, call, &began, &reply, r) {
 		c.resolve(ctx, key, name, call, began, &reply, nil, r)
 	}
@@ -93,6 +97,10 @@ func (c *Cache[K, V]) GetStored(ctx context.Context, key K, name string, call *C
 func (c *Cache[K, V]) fromMemory(name string, began moment, r *Result[V]) bool {
 	m, ok := c.recall(name)
 	if !ok || !m.hot() || began.time.Sub(m.confirmed) >= c.HotTTL || c.rt.ctx.Err() != nil {
+		return false
+	}
+	// The monotonic clock stands still on a suspended machine, whose copies a writer takes to have run out.
+	if time.Duration(began.time.UnixNano()-m.confirmed.UnixNano()) >= c.HotTTL {
 		return false
 	}
 	m.source = FromNear
@@ -152,7 +160,7 @@ func (c *Cache[K, V]) keep(name string, a *answer, version uint64, began *moment
 
 // resolve turns the cluster's reply into the result of a Get.
 func (c *Cache[K, V]) resolve(ctx context.Context, key K, name string, call *Call[K, V], began moment, reply *Reply, aged *nearcache.Key, r *Result[V]) {
-	q := request[K, V]{aged: aged}
+	q := request[K, V]{aged: aged, replicaAge: c.replicaAge(ctx)}
 	q.key, q.name, q.call, q.began = key, name, call, began
 	c.inspect(ctx, &q, reply)
 	if q.seen.state == aging {
@@ -170,7 +178,7 @@ func (c *Cache[K, V]) resolve(ctx context.Context, key K, name string, call *Cal
 
 // Peek is Get without loads and without the policy.
 func (c *Cache[K, V]) Peek(ctx context.Context, key K) Result[V] {
-	var q request[K, V]
+	q := request[K, V]{replicaAge: c.replicaAge(ctx)}
 	err := c.read(ctx, key, &q)
 	if err = cmp.Or(err, q.seen.err); err != nil {
 		return Result[V]{Err: err}
@@ -211,10 +219,12 @@ func (c *Cache[K, V]) Refresh(ctx context.Context, key K) Result[V] {
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K, call *Call[K, V]) []Result[V] {
 	call = cmp.Or(call, &c.own)
 	all, began := make([]request[K, V], len(keys)), c.rt.now()
+	replicaAge := c.replicaAge(ctx)
 	var valid, old, misses []*request[K, V]
 	for i, key := range keys {
 		q := &all[i]
 		q.key, q.call, q.began = key, call, began
+		q.replicaAge = replicaAge
 		q.name, q.result.Err = c.StoredKey(key)
 		if q.result.Err == nil {
 			valid = append(valid, q)
@@ -222,7 +232,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K, call *Call[K, V]) [
 	}
 	valid, names := c.manyFromNear(ctx, valid)
 	mayLag := !slices.ContainsFunc(valid, func(q *request[K, V]) bool { return q.aged != nil }) // see renewAged
-	c.inspectAll(ctx, valid, c.rt.readAll(ctx, names, mayLag))
+	c.inspectAll(ctx, valid, c.rt.readAll(ctx, names, Leeway{Near: mayLag, Replica: replicaAge}))
 	for _, q := range valid {
 		if !q.seen.hit() {
 			misses = append(misses, q)
@@ -253,7 +263,7 @@ func (c *Cache[K, V]) read(ctx context.Context, key K, q *request[K, V]) (err er
 		return err
 	}
 	q.key, q.call, q.began = key, &c.own, c.rt.now()
-	r := c.rt.read(ctx, q.name, q.began.time, atOwner)
+	r := c.rt.read(ctx, q.name, q.began.time, Leeway{Replica: q.replicaAge})
 	c.inspect(ctx, q, &r)
 	return nil
 }

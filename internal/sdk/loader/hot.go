@@ -18,9 +18,13 @@ func (c *Cache[K, V]) getHot(ctx context.Context, k *nearcache.Key, key K, name 
 		return true
 	}
 
-	e := k.Cached()
+	var e *nearcache.Entry
+	mayLag := c.mayLag(ctx, k)
+	if mayLag {
+		e = k.Cached()
+	}
 	cached := e != nil
-	if !cached && c.asksNear(k) && c.loading(name) == nil {
+	if mayLag && !cached && c.asksNear(k) && c.loading(name) == nil {
 		e = k.Fetch()
 	}
 	if e != nil && c.fromNear(ctx, key, name, call, e, cached, began, r) {
@@ -93,7 +97,7 @@ func (c *Cache[K, V]) fromAged(k *nearcache.Key, name string, r *Result[V]) bool
 func (c *Cache[K, V]) renewAged(ctx context.Context, k *nearcache.Key, key K, name string, call *Call[K, V], began moment, r *Result[V]) {
 	var reply Reply
 	if !c.readShared(ctx, k, name, began.time, &reply) {
-		reply = c.rt.read(ctx, name, began.time, atOwner)
+		reply = c.rt.read(ctx, name, began.time, Leeway{Replica: c.replicaAge(ctx)})
 	}
 	c.resolve(ctx, key, name, call, began, &reply, k, r)
 }

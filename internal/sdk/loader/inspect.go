@@ -94,7 +94,7 @@ func (c *Cache[K, V]) examine(ctx context.Context, q *request[K, V], r *Reply, s
 	if r.Data == nil {
 		return
 	}
-	err := c.unpack(ctx, l, q.began.time)
+	err := c.unpack(ctx, l, q.began.time, q.replicaAge)
 	switch {
 	case err != nil:
 	case l.state == beside && side != "":
@@ -114,6 +114,10 @@ func (c *Cache[K, V]) examine(ctx context.Context, q *request[K, V], r *Reply, s
 
 // readFurther reads the side entries and tags that examined entries refer to.
 func (c *Cache[K, V]) readFurther(ctx context.Context, all ...*request[K, V]) {
+	if len(all) == 0 {
+		return
+	}
+	leeway := Leeway{Replica: all[0].replicaAge}
 	var aside []*request[K, V]
 	var keys []string
 	for _, q := range all {
@@ -121,11 +125,11 @@ func (c *Cache[K, V]) readFurther(ctx context.Context, all ...*request[K, V]) {
 			aside, keys = append(aside, q), append(keys, c.sideKey(q.seen.version))
 		}
 	}
-	for i, op := range c.rt.readAll(ctx, keys, atOwner) {
+	for i, op := range c.rt.readAll(ctx, keys, leeway) {
 		op.Copy = op.Copy || aside[i].seen.copy
 		c.examine(ctx, aside[i], &op.Reply, op.Key)
 	}
-	c.checkTags(ctx, all)
+	c.checkTags(ctx, all, leeway)
 }
 
 // conclude weighs what a read has found against recent failures, and remembers it.
@@ -169,7 +173,7 @@ func (c *Cache[K, V]) parse(raw []byte, now time.Time) (envelope, error) {
 }
 
 // unpack opens l.raw. An error means that it is unreadable.
-func (c *Cache[K, V]) unpack(ctx context.Context, l *lookup, now time.Time) error {
+func (c *Cache[K, V]) unpack(ctx context.Context, l *lookup, now time.Time, replicaAge time.Duration) error {
 	e, err := c.parse(l.raw, now)
 	if err != nil {
 		return err
@@ -189,7 +193,7 @@ func (c *Cache[K, V]) unpack(ctx context.Context, l *lookup, now time.Time) erro
 		l.absent, l.source = true, FromNegative
 		return nil
 	case kindManifest:
-		whole, damage := c.readParts(ctx, &e)
+		whole, damage := c.readParts(ctx, &e, replicaAge)
 		if whole.Err != nil || damage != nil {
 			*l = failure(whole)
 			return damage

@@ -163,7 +163,7 @@ func (c *Cache[K, V]) writeParts(ctx context.Context, e *envelope, ttl time.Dura
 
 // readParts returns the body that a manifest describes. The reply's error says that a
 // node did not answer, damage that the value cannot be put together.
-func (c *Cache[K, V]) readParts(ctx context.Context, e *envelope) (whole Reply, damage error) {
+func (c *Cache[K, V]) readParts(ctx context.Context, e *envelope, replicaAge time.Duration) (whole Reply, damage error) {
 	var size, partSize, sum uint64
 	if _, ok := uvarints(e.body, &size, &partSize, &sum); !ok || size == 0 || partSize < minPart {
 		return Reply{}, errEnvelope
@@ -176,6 +176,7 @@ func (c *Cache[K, V]) readParts(ctx context.Context, e *envelope) (whole Reply, 
 		ops := make([]Op, min(partsAtOnce, count-first))
 		for i := range ops {
 			ops[i].Key = c.partKey(e.version, first+i)
+			ops[i].Leeway.Replica = replicaAge
 		}
 		c.rt.store.DoParts(ctx, ops)
 		for _, op := range ops {

@@ -196,9 +196,9 @@ func (c *Cache[K, V]) poll(ctx context.Context, flights []*flight[K, V]) (open [
 	began := c.rt.advance()
 	var changing []*request[K, V]
 	var reads []Op
-	for i, op := range c.rt.readAll(ctx, names, atOwner) {
+	for i, op := range c.rt.readAll(ctx, names, Leeway{}) {
 		f := flights[i]
-		if op.Data != nil && !op.Copy && bytes.Equal(op.Data, f.seen.raw) { // its parts need no second download
+		if op.Data != nil && bytes.Equal(op.Data, f.seen.raw) { // its parts need no second download
 			open = append(open, f)
 			continue
 		}

@@ -33,9 +33,13 @@ func (c *Cache[K, V]) asksNear(k *nearcache.Key) bool {
 	return !k.Own() && (c.Failing == nil || !c.Failing(k))
 }
 
+func (c *Cache[K, V]) mayLag(ctx context.Context, k *nearcache.Key) bool {
+	return (c.MayLag == nil) || c.MayLag(ctx, k)
+}
+
 // nearEntry returns a key's entry, or nil for an ordinary read. Unless it is cached, it is being fetched.
-func (c *Cache[K, V]) nearEntry(k *nearcache.Key) (e *nearcache.Entry, cached bool) {
-	if k == nil {
+func (c *Cache[K, V]) nearEntry(ctx context.Context, k *nearcache.Key) (e *nearcache.Entry, cached bool) {
+	if (k == nil) || !c.mayLag(ctx, k) {
 		return nil, false
 	}
 	e = k.Cached()
@@ -104,7 +108,7 @@ func (c *Cache[K, V]) open(ctx context.Context, e *nearcache.Entry, data []byte,
 	}
 	o := &opened[K, V]{cache: c, seen: lookup{raw: data}}
 	var err error
-	if o.envelope, err = c.parse(data, now); err != nil || c.unpack(ctx, &o.seen, now) != nil || !o.seen.hit() {
+	if o.envelope, err = c.parse(data, now); err != nil || c.unpack(ctx, &o.seen, now, 0) != nil || !o.seen.hit() {
 		return nil
 	}
 	size := memoryOverhead
@@ -141,7 +145,7 @@ func (c *Cache[K, V]) manyFromNear(ctx context.Context, all []*request[K, V]) (r
 		if k := c.hotKey(ctx, q.name); k != nil && c.ageOf(k) > 0 {
 			q.aged = k
 			answered = c.fromAged(k, q.name, &q.result)
-		} else if e, cached := c.nearEntry(k); cached {
+		} else if e, cached := c.nearEntry(ctx, k); cached {
 			answered = c.fromNear(ctx, q.key, q.name, q.call, e, true, &q.began, &q.result)
 		}
 		if !answered {

@@ -201,5 +201,5 @@ func (c *Cache[K, V]) check(ctx context.Context, names []string) {
 	for i, name := range names {
 		all[i] = &request[K, V]{flightID: flightID{name: name}, call: &c.own, began: began}
 	}
-	c.inspectAll(ctx, all, c.rt.readAll(ctx, names, atOwner))
+	c.inspectAll(ctx, all, c.rt.readAll(ctx, names, Leeway{}))
 }

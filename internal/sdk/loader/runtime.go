@@ -23,6 +23,7 @@ const (
 // values, and the work that waits for a node to come back.
 type Runtime struct {
 	store    Store
+	recall   Recall
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	ticks    atomic.Uint64
@@ -32,7 +33,6 @@ type Runtime struct {
 	deletes  *retryset.Set[pendingDelete]
 	echoes   echoes
 	lost     atomic.Int64 // deletes that were dropped since the last report
-	reports  atomic.Bool  // see ReportLosses
 	fills    pendingFills
 	outages  outages
 	absences absences
@@ -46,10 +46,15 @@ type Runtime struct {
 	wg      sync.WaitGroup
 }
 
+// Recall ends the copies that other processes keep of some keys. It follows the deletes that happen
+// after their caller has returned: the repetitions of failed ones, and those of InvalidateAgain.
+type Recall func(ctx context.Context, names []string) error
+
 // NewRuntime starts a Runtime. By default it runs 64 loads at a time and remembers 16 MiB;
-// negative memoryBytes remember nothing.
-func NewRuntime(store Store, maxLoads, memoryBytes int) *Runtime {
+// negative memoryBytes remember nothing. recall may be nil.
+func NewRuntime(store Store, maxLoads, memoryBytes int, recall Recall) *Runtime {
 	r := &Runtime{store: store, wake: make(chan struct{}, 1), memory: newMemory(cmp.Or(memoryBytes, 16<<20))}
+	r.recall = recall
 	r.deletes = retryset.New[pendingDelete](retryset.Limits{Bytes: maxDeleteBytes, Overhead: deleteOverhead})
 	r.suspects = retryset.New[suspect](retryset.Limits{Bytes: maxSuspectBytes, Overhead: suspectOverhead})
 	r.echoes.all, r.outages.nodes = map[*echo]struct{}{}, map[string]*outage{}
@@ -110,37 +115,42 @@ func (r *Runtime) do(ctx context.Context, ops []Op) {
 	}
 }
 
-// The values of mayLag; see Op.MayLag.
-const (
-	firstRead = true
-	atOwner   = false
-)
-
 // read is readAll for one key.
-func (r *Runtime) read(ctx context.Context, name string, now time.Time, mayLag bool) Reply {
+func (r *Runtime) read(ctx context.Context, name string, now time.Time, leeway Leeway) Reply {
 	if r.deletes.Has(name) {
-		return r.readAll(ctx, []string{name}, mayLag)[0].Reply
+		return r.readAll(ctx, []string{name}, leeway)[0].Reply
 	}
-	return r.store.Read(ctx, name, now, mayLag)
+	return r.store.Read(ctx, name, now, leeway)
 }
 
 // readAll reads keys. One with a pending delete is deleted instead, and so is missing.
-func (r *Runtime) readAll(ctx context.Context, names []string, mayLag bool) []Op {
+func (r *Runtime) readAll(ctx context.Context, names []string, leeway Leeway) []Op {
 	ops := make([]Op, len(names))
 	for i, name := range names {
-		ops[i].Key, ops[i].MayLag = name, mayLag
+		ops[i].Key, ops[i].Leeway = name, leeway
 		if r.deletes.Has(name) {
 			ops[i].Verb = Delete
 		}
 	}
 	began := r.now()
 	r.do(ctx, ops)
+	var deleted []string
 	for _, op := range ops {
 		if op.Verb == Delete && op.Err == nil {
-			r.settleDelete(op.Key, began)
+			deleted = append(deleted, op.Key)
+		}
+	}
+	if r.recalled(ctx, deleted) {
+		for _, name := range deleted {
+			r.settleDelete(name, began)
 		}
 	}
 	return ops
+}
+
+// recalled tells whether no other process is left with a copy of keys that have been deleted.
+func (r *Runtime) recalled(ctx context.Context, names []string) bool {
+	return (r.recall == nil) || (len(names) == 0) || (r.recall(ctx, names) == nil)
 }
 
 // offer sends v unless c is full.

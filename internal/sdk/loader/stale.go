@@ -22,6 +22,16 @@ func (c *Cache[K, V]) recall(name string) (memo, bool) {
 	return m, ok && m.label == c.Version && !c.rt.tags.invalidatedAfter(m.tags, m.tick)
 }
 
+// replicaAge returns how far behind a replica may be that answers a caller; 0 if none may. A loader gets
+// nothing from a replica, since what it makes of an old value would stay in the cluster for a whole TTL.
+func (c *Cache[K, V]) replicaAge(ctx context.Context) time.Duration {
+	if (c.MaxStale == 0) || ((c.Fresh != nil) && c.Fresh(ctx)) {
+		return 0
+	}
+
+	return c.MaxStale
+}
+
 func (c *Cache[K, V]) hasPolicy(name string) bool { return c.HasPolicy != nil && c.HasPolicy(name) }
 
 // explainMiss looks for an absence that makes the load of q part of a refill.
@@ -58,7 +68,7 @@ func (c *Cache[K, V]) lookAgain(ctx context.Context, all []*request[K, V]) {
 		defer cancel()
 	}
 	ctx = context.WithValue(ctx, secondLookKey{}, true)
-	c.inspectAll(ctx, late, c.rt.readAll(ctx, names, atOwner))
+	c.inspectAll(ctx, late, c.rt.readAll(ctx, names, Leeway{Replica: late[0].replicaAge}))
 }
 
 // hasOldValue tells whether MaxStale has something in memory for a key.

@@ -11,7 +11,7 @@ import (
 // Store is the cluster as a cache sees it. Its methods bound their own time.
 type Store interface {
 	// Read is Do for one read, without allocations.
-	Read(ctx context.Context, key string, now time.Time, mayLag bool) Reply
+	Read(ctx context.Context, key string, now time.Time, leeway Leeway) Reply
 	// Do executes ops, in any order, and sets their replies.
 	Do(ctx context.Context, ops []Op)
 	// DoParts is Do for the parts of large values.
@@ -41,12 +41,19 @@ type Op struct {
 	Key        string
 	Old, Value []byte
 	TTL        time.Duration
-	// MayLag marks the first read of a Get, which a near cache on the way may answer. All other
-	// reads decide about leases and fills, and must reach the owner.
-	MayLag bool
-	plain  bool // Value is an answer in the plain format
-	forced bool // it is the fill of a Refresh
+	Leeway     Leeway // of a Read
+	plain      bool   // Value is an answer in the plain format
+	forced     bool   // it is the fill of a Refresh
 	Reply
+}
+
+// Leeway says who may answer a read in place of the key's owner. Reads that decide about leases and
+// fills have none.
+type Leeway struct {
+	// Near lets a near cache on the way answer. It marks the first read of a Get.
+	Near bool
+	// Replica is how far behind a replica may be that answers for a failing owner; 0 if none may.
+	Replica time.Duration
 }
 
 // OnlyFills tells whether the operation is part of a read: a lease, or the fill of a missing key.

@@ -146,13 +146,13 @@ type tagState struct {
 	Reply
 }
 
-// readTags reads tags at their owners.
-func (r *Runtime) readTags(ctx context.Context, wanted map[string]*tagState) {
+// readTags reads tags past all near caches.
+func (r *Runtime) readTags(ctx context.Context, wanted map[string]*tagState, leeway Leeway) {
 	var keys []string
 	for tag := range wanted {
 		keys = append(keys, tagPrefix+tag)
 	}
-	for _, op := range r.readAll(ctx, keys, atOwner) {
+	for _, op := range r.readAll(ctx, keys, leeway) {
 		wanted[op.Key[len(tagPrefix):]] = &tagState{Reply: op.Reply}
 	}
 }
@@ -163,14 +163,12 @@ func (r *Runtime) establish(ctx context.Context, tags map[string]*tagState, life
 	if len(tags) == 0 {
 		return
 	}
-	r.readTags(ctx, tags)
+	r.readTags(ctx, tags, Leeway{})
 	now, ttl := r.advance(), max(2*life, leastTagLife)
 	var ops []Op
 	for tag, t := range tags {
 		op := Op{Verb: Swap, Key: tagPrefix + tag, Old: t.Data, Value: t.Data, TTL: ttl}
 		switch {
-		case t.Copy:
-			t.Err = errOnlyCopy
 		case t.Err != nil:
 		case t.Data == nil:
 			op.Value = fmt.Appendf(nil, "%016x", rand.Uint64())
@@ -199,9 +197,9 @@ func (r *Runtime) establish(ctx context.Context, tags map[string]*tagState, life
 			raced[tag] = nil
 		}
 	}
-	r.readTags(ctx, raced)
+	r.readTags(ctx, raced, Leeway{})
 	for tag, t := range raced {
-		if t.Data != nil && !t.Copy {
+		if t.Data != nil {
 			t.sighting = r.tags.saw(tag, sighting{token: tokenOf(t.Data), tick: r.advance().tick})
 		}
 	}
@@ -209,14 +207,14 @@ func (r *Runtime) establish(ctx context.Context, tags map[string]*tagState, life
 }
 
 // checkTags makes misses of the entries whose tags have changed.
-func (c *Cache[K, V]) checkTags(ctx context.Context, all []*request[K, V]) {
+func (c *Cache[K, V]) checkTags(ctx context.Context, all []*request[K, V], leeway Leeway) {
 	tags := map[string]*tagState{}
 	for _, q := range all {
 		for tag := range q.seen.tags.all() {
 			tags[tag] = nil
 		}
 	}
-	c.rt.readTags(ctx, tags)
+	c.rt.readTags(ctx, tags, leeway)
 	for _, q := range all {
 		l := &q.seen
 		var unknown *tagState
@@ -255,14 +253,14 @@ func (c *Cache[K, V]) tagChanged(q *request[K, V], tag string) {
 func (c *Cache[K, V]) nearTagsHold(ctx context.Context, tags tagList) bool {
 	for tag, token := range tags.all() {
 		var data []byte
-		e, ok := c.nearEntry(c.hotKey(ctx, tagPrefix+tag))
+		e, ok := c.nearEntry(ctx, c.hotKey(ctx, tagPrefix+tag))
 		if e != nil && !ok {
 			_, ok = e.Await(ctx, time.Now())
 		}
 		if ok {
 			data, _ = e.Data()
 		} else if e == nil {
-			data = c.rt.read(ctx, tagPrefix+tag, time.Now(), firstRead).Data
+			data = c.rt.read(ctx, tagPrefix+tag, time.Now(), Leeway{Near: true}).Data
 		}
 		if !matches(data, token) {
 			return false

@@ -110,8 +110,8 @@ func (c *Cache[K, V]) InvalidateMissing(ctx context.Context, keys []K) error {
 			names = append(names, name)
 		}
 	}
-	for _, op := range c.rt.readAll(ctx, names, atOwner) {
-		if e, err := c.parse(op.Data, time.Now()); err != nil || e.kind == kindLease || op.Copy {
+	for _, op := range c.rt.readAll(ctx, names, Leeway{}) {
+		if e, err := c.parse(op.Data, time.Now()); err != nil || e.kind == kindLease {
 			lacking = append(lacking, op.Key)
 		}
 	}
@@ -165,11 +165,21 @@ func (c *Cache[K, V]) wrote(name string, began moment, a *answer, err error) err
 	return err
 }
 
+// Forget drops the last known value of a stored key that another process has changed. Reads that are under
+// way do not bring it back.
+func (c *Cache[K, V]) Forget(name string) {
+	now := c.rt.advance()
+	c.rt.memory.overwrite(name, nil, now, now)
+}
+
+// ForgetAll is Forget for every key of the cache.
+func (c *Cache[K, V]) ForgetAll() { c.rt.memory.clear(c.Name+":", c.rt.advance()) }
+
 var errMoving = fmt.Errorf("%w: slots moved, so keys may have been missed; call it again", errs.ErrUnavailable)
 
 // Clear deletes every key of the cache, leases included: by prefix, or else by scanning all nodes.
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
-	defer func() { c.rt.memory.clear(c.Name+":", c.rt.advance()) }()
+	defer c.ForgetAll()
 	if err := c.clearNodes(ctx); err != nil {
 		return fmt.Errorf("clear %s: %w", c.Name, err)
 	}

@@ -76,7 +76,7 @@ func (c *Cache) readWithTTL(ctx context.Context, name string, limit time.Duratio
 		{Slot: slot, Read: true, Tolerant: true, Bytes: encode("GET", name)},
 		{Slot: slot, Read: true, Bytes: encode("PTTL", name)},
 	})
-	if out[0].Err != nil || out[1].Err != nil || out[0].Copy || out[1].Copy {
+	if out[0].Err != nil || out[1].Err != nil {
 		return out[0], 0
 	}
 	return out[0], lifeOf(out[0].Value, out[1].Value, limit)
@@ -107,7 +107,7 @@ func (c *Cache) fetchTracked(e *Entry, l *invalidationConn) bool {
 		requests = append([][]byte{encode("CLIENT", "TRACKING", "ON")}, requests...)
 	}
 	epoch, wait := l.epoch.Load(), c.o.Router.Timeout()
-	spare := wait > 2*slowConn // the router has time to turn to a replica
+	spare := wait > 2*slowConn // the router has time to find another owner
 	if spare {
 		wait = slowConn
 	}

@@ -176,10 +176,10 @@ func (e *Entry) Succeeded() bool {
 	}
 }
 
-// Data returns the value of a finished entry, nil for a missing key. ok is false for a failure, an
-// error reply and the answer of a replica.
+// Data returns the value of a finished entry, nil for a missing key. ok is false for a failure and
+// for an error reply.
 func (e *Entry) Data() (data []byte, ok bool) {
-	return e.result.Value.Str, e.result.Err == nil && !e.result.Copy && isValue(e.result.Value)
+	return e.result.Value.Str, e.result.Err == nil && isValue(e.result.Value)
 }
 
 func isValue(v resp.Value) bool { return v.Kind == resp.Bulk || v.Kind == resp.Null }

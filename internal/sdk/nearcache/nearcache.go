@@ -40,6 +40,7 @@ type Options struct {
 	Bytes  int
 	All    bool // keep every key that is read
 	Plain  bool // plain reads of hot keys may lag
+	Typed  bool // the reads of typed caches may
 	Log    *slog.Logger
 	// ReportLocally is needed if the router has a node in this process.
 	ReportLocally Reporter

@@ -10,16 +10,22 @@ import (
 
 // Plain reads are Get, MGet and GetMany on bytes. Programs use them under locks, so they never
 // return a value older than an acknowledged write unless somebody has asked for that: the program,
-// or an operator who wrote a rule for the key. Typed caches and groups need no such consent.
+// or an operator who wrote a rule for the key. Typed caches need such consent too. Groups need none,
+// since their writes wait until the other members have dropped the key.
 
 type allowKey struct{}
 
-// Allow returns a context whose plain reads may be answered from the cache, unless it is Fresh.
+// Allow returns a context whose reads may be answered from the cache, unless it is Fresh.
 func Allow(ctx context.Context) context.Context { return context.WithValue(ctx, allowKey{}, true) }
 
 // allows reports whether the program lets a plain read lag.
 func (c *Cache) allows(ctx context.Context) bool {
 	return c.o.All || c.o.Plain || ctx.Value(allowKey{}) != nil
+}
+
+// TypedMayLag reports whether a typed cache may answer a read with the value that is kept for a key.
+func TypedMayLag(ctx context.Context, k *Key) bool {
+	return k.c.o.Typed || k.Ruled() || k.c.allows(ctx)
 }
 
 // Ruled reports whether a rule that somebody wrote covers the key.
@@ -120,8 +126,9 @@ func (c *Cache) PlainGet(ctx context.Context) string {
 
 // TypedGet is PlainGet for the first read of a typed cache.
 func (c *Cache) TypedGet(ctx context.Context) string {
-	if c == nil || !c.proxied.Load() || IsFresh(ctx) {
-		return "GET"
+	spelling := c.PlainGet(ctx)
+	if (spelling == hotkey.GetRuled) && c.o.Typed {
+		return hotkey.GetAny
 	}
-	return hotkey.GetAny
+	return spelling
 }

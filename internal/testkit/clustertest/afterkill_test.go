@@ -33,12 +33,17 @@ func TestReadsWhileSurvivorsDisagree(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
+		cache, err := client.NewCache(c, client.CacheOptions[string, []byte]{Name: "c", Plain: true, MaxStale: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
 		for _, key := range keys {
-			if err := c.Set(t.Context(), key, []byte("v"), 0); err != nil {
+			if err := c.Set(t.Context(), "c:{"+key+"}", []byte("v"), 0); err != nil {
 				t.Fatal(err)
 			}
 		}
 		copied(t, s, 1, "a", "b", "c")
+		pass(time.Second) // until the replicas have a heartbeat from after the writes
 
 		s.Kill("b")
 		s.Rumours.Bury(s.ID("c"), s.ID("b"))
@@ -50,7 +55,7 @@ func TestReadsWhileSurvivorsDisagree(t *testing.T) {
 			wg.Go(func() {
 				for n := i; ctx.Err() == nil; n++ {
 					start, key := time.Now(), keys[n%len(keys)]
-					got, err := c.Get(t.Context(), key)
+					got, err := cache.Peek(t.Context(), "{"+key+"}")
 					if took := time.Since(start); err != nil || string(got) != "v" || took > deadline+time.Millisecond {
 						failed.Add(1)
 						t.Logf("%s after %v: %q, %v", key, took, got, err)

@@ -71,6 +71,46 @@ func TestReadOnlyClients(t *testing.T) {
 	})
 }
 
+// The SDK of 0.3.0 says CLIENT CAPA fresh, and sends READONLY whenever an owner is silent, whatever its program wants.
+func TestReplicaRefusesAnSDKThatHasNotStatedAnAge(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		replicaCluster(t, s, 1, "a", "b")
+		slot := ownedBy(t, s.Get("b"), "b", nil)
+		key := keyOf(slot)
+		wantText(t, s.Do("b", "SET", key, "v"), "OK")
+		copied(t, s, 1, "b")
+		pass(time.Second)
+
+		moved := fmt.Sprintf("MOVED %d b:7001", slot)
+		sdk := respclient.Options{Dialer: s.Net.Dialer("client"), Fresh: true}
+		embedded := s.Get("b").Node.Embedded().Conn
+		for _, tt := range []struct {
+			who        string
+			conn       respclient.Options
+			says, want string
+		}{
+			{"the SDK", sdk, "READONLY", moved},
+			{"an embedded node", embedded, "READONLY", moved},
+			{"the SDK", sdk, "CLIENT CAPA next-replica=60000", "v"},
+			{"an embedded node", embedded, "CLIENT CAPA next-replica=60000", "v"},
+		} {
+			c, err := respclient.Dial(t.Context(), "a:7001", tt.conn)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var v resp.Value
+			for _, words := range [][]string{strings.Fields(tt.says), {"GET", key}} {
+				v, err = c.Do(t.Context(), resp.AppendCommandStrings(nil, words...))
+			}
+			if (err != nil) || (v.Text() != tt.want) {
+				t.Errorf("after %s, %s gets %q, %v; want %q", tt.says, tt.who, v.Text(), err, tt.want)
+			}
+			c.Close()
+		}
+	})
+}
+
 // TestTakeoverMeanwhile: the successor has heard of a death and waits for another member
 // that has not; until it serves the slot, it answers reads from its copies.
 func TestTakeoverMeanwhile(t *testing.T) {

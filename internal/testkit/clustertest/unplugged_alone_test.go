@@ -96,7 +96,7 @@ func TestNodeWithCommandsAllAlongServesOn(t *testing.T) {
 				z := s.Get("z").Node
 				ofA := keyOf(placedAt(t, s, "a"))
 				beside := standing(t, s, "neighbour", "z")
-				embedded := u.sdk(client.Options{Node: z, OwnersOnly: true})
+				embedded := u.sdk(client.Options{Node: z})
 				defer embedded.Close()
 				p := u.proxyAt("z", server.Options{KeyGuard: z.BuiltInProxy()})
 				defer p.Close()

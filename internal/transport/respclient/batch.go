@@ -42,6 +42,7 @@ func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 	for i, q := range reqs {
 		b.ops[i] = first
 		b.ops[i].request, b.ops[i].slot, b.ops[i].read = q.Bytes, q.Slot, q.Read
+		b.ops[i].replicaAge = q.ReplicaAge
 		r.expect(&b.ops[i])
 		all[i] = i
 		r.tellLocal(q.Slot)
@@ -247,10 +248,10 @@ func (b *batch) pipeline(p *part, idx []int) {
 		b.ops[i].at = nil
 	}
 	by, movable := b.by(p, idx, until)
-	err := b.sendAll(p, via, cls, reqs, size, until, by)
+	err := b.sendAll(p, idx, via, cls, reqs, size, until, by)
 	if err != nil && movable && kindOf(err) == kindTimeout && b.ctx.Err() == nil && !via.isSilent(time.Now()) {
 		by, movable = until, false
-		err = b.sendAll(p, via, cls, reqs, size, until, by)
+		err = b.sendAll(p, idx, via, cls, reqs, size, until, by)
 	}
 	if err != nil {
 		for n, i := range idx {
@@ -297,7 +298,7 @@ func (b *batch) move(i int, e *endpoint, sent bool) Result {
 
 // sendAll gives requests to a working connection, for which it waits until by; one
 // that broke between the look and the send is replaced once.
-func (b *batch) sendAll(p *part, e *endpoint, cls []*call, reqs [][]byte, size int, until, by time.Time) error {
+func (b *batch) sendAll(p *part, idx []int, e *endpoint, cls []*call, reqs [][]byte, size int, until, by time.Time) error {
 	for again := true; ; again = false {
 		if _, ahead := b.lag.extend(until); !ahead || b.ctx.Err() != nil {
 			return endError(b.ctx, e.addr, false)
@@ -307,7 +308,7 @@ func (b *batch) sendAll(p *part, e *endpoint, cls []*call, reqs [][]byte, size i
 			return err
 		}
 		if p.copy {
-			err = c.sendCopies(cls, reqs, size, until, time.Now())
+			err = c.sendCopies(cls, reqs, func(i int) time.Duration { return b.ops[idx[i]].replicaAge }, until, time.Now())
 		} else {
 			err = c.sendAll(cls, reqs, size, until, time.Now())
 		}

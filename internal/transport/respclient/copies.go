@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -29,8 +30,8 @@ const (
 	downRecalled = 10 * time.Second
 )
 
-// What a request for copies has around it. READWRITE follows in the same piece, so
-// no request of anybody else is executed in between.
+// What a request for the table has around it, so that it names the replicas. READWRITE follows in
+// the same piece, so no request of anybody else is executed in between.
 const (
 	readOnly  = "*1\r\n$8\r\nREADONLY\r\n"
 	readWrite = "*1\r\n$9\r\nREADWRITE\r\n"
@@ -105,7 +106,7 @@ func Refused(err error) bool {
 	return k == kindRefused || k == kindDial && (isNoRoute(err) || isCutShort(err))
 }
 
-// ReadsCopy tells whether reads of a slot go to a replica at present, even if only writes have met the silence.
+// ReadsCopy tells whether reads of a slot with a ReplicaAge go to a replica at present, even if only writes have met the silence.
 func (r *Router) ReadsCopy(slot uint16) bool {
 	e := r.Table().owner(slot)
 	return e != nil && e.isSilent(time.Now()) && r.HasCopy(slot)
@@ -113,7 +114,7 @@ func (r *Router) ReadsCopy(slot uint16) bool {
 
 // HasCopy tells whether reads of a slot could go to a replica.
 func (r *Router) HasCopy(slot uint16) bool {
-	o := op{slot: int(slot), read: true, now: time.Now()}
+	o := op{slot: int(slot), read: true, replicaAge: time.Millisecond, now: time.Now()}
 	return r.replicaFor(&o, r.Table().owner(slot)) != nil
 }
 
@@ -164,7 +165,7 @@ func (e *endpoint) answered() {
 // replicaFor gives the node that a read may move to if the owner of its slot does not
 // answer.
 func (r *Router) replicaFor(o *op, owner *endpoint) *endpoint {
-	if !o.read || o.slot < 0 || o.retried || r.o.NoRetry || r.o.OwnersOnly {
+	if !o.read || o.slot < 0 || o.retried || r.o.NoRetry || o.replicaAge < time.Millisecond {
 		return nil
 	}
 	e := r.table.Load().copyOf(uint16(o.slot))
@@ -243,22 +244,27 @@ func (r *Router) afterCopy(o *op, res *Result) bool {
 	return false
 }
 
-// sendCopy is send for a request that copies may answer.
-func (c *Conn) sendCopy(cl *call, req []byte, until, now time.Time) error {
-	return c.sendCopies([]*call{cl}, [][]byte{req}, len(req), until, now)
-}
-
-// sendCopies is sendAll for requests that copies may answer.
-func (c *Conn) sendCopies(cls []*call, reqs [][]byte, size int, until, now time.Time) error {
-	all := append(make([]*call, 0, len(cls)+2), dropped(c.calls))
-	all = append(append(all, cls...), dropped(c.calls))
-	bytes := append(make([][]byte, 0, len(reqs)+2), []byte(readOnly))
-	bytes = append(append(bytes, reqs...), []byte(readWrite))
-	err := c.sendAll(all, bytes, size+len(readOnly)+len(readWrite), until, now)
-	if err != nil {
-		all[0].release()
-		all[len(all)-1].release()
+// sendCopies is sendAll for reads that copies may answer. A node whose copies are further behind than
+// ageOf says answers MOVED, and so does a foreign server, which cannot tell.
+func (c *Conn) sendCopies(cls []*call, reqs [][]byte, ageOf func(i int) time.Duration, until, now time.Time) error {
+	all := make([]*call, 0, 2*len(cls))
+	pieces := make([][]byte, 0, 2*len(cls))
+	size := 0
+	for i, req := range reqs {
+		word := "next-replica=" + strconv.FormatInt(ageOf(i).Milliseconds(), 10)
+		consent := resp.AppendCommandStrings(nil, "CLIENT", "CAPA", word)
+		all = append(all, dropped(c.calls), cls[i])
+		pieces = append(pieces, consent, req)
+		size += len(consent) + len(req)
 	}
+
+	err := c.sendAll(all, pieces, size, until, now)
+	if err != nil {
+		for i := range cls {
+			all[2*i].release()
+		}
+	}
+
 	return err
 }
 
@@ -271,11 +277,14 @@ func dropped(p *callPool) *call {
 
 // tableReply asks for CLUSTER SLOTS with the nodes that keep copies.
 func (c *Conn) tableReply(ctx context.Context, until time.Time) (resp.Value, error) {
-	cl := c.calls.get()
-	req := resp.AppendCommandStrings(nil, "CLUSTER", "SLOTS")
-	if err := c.sendCopy(cl, req, until, time.Now()); err != nil {
-		cl.release()
+	cls := []*call{dropped(c.calls), c.calls.get(), dropped(c.calls)}
+	reqs := [][]byte{[]byte(readOnly), resp.AppendCommandStrings(nil, "CLUSTER", "SLOTS"), []byte(readWrite)}
+	size := len(readOnly) + len(reqs[1]) + len(readWrite)
+	if err := c.sendAll(cls, reqs, size, until, time.Now()); err != nil {
+		for _, cl := range cls {
+			cl.release()
+		}
 		return resp.Value{}, err
 	}
-	return c.await(ctx, cl, until)
+	return c.await(ctx, cls[1], until)
 }

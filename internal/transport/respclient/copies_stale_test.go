@@ -17,7 +17,7 @@ func TestOldSilenceProvesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
 				c.nodes[2].stop()
-				wantOK(t, r, "copy", "GET", k)
+				wantLagging(t, r, "copy", "GET", k)
 				n := startFake("n3:1", c.net.Listen("server", "n3:1"))
 				n.set(func() { n.owners, n.replicas, n.data[k] = c.even, c.next, "own" })
 				defer n.stop()
@@ -48,11 +48,11 @@ func burst(t *testing.T, r *Router, k string) {
 	var wg sync.WaitGroup
 	for range 10 {
 		wg.Go(func() {
-			v, err := r.Do(t.Context(), []byte("GET"), []byte(k))
+			v, err := callLagging(t.Context(), r, "GET", k)
 			if err == nil && v.Text() != "own" {
 				t.Errorf("%q, want the owner's word", v.Text())
 			}
-			all := r.CallAll(t.Context(), []Request{{Slot: int(ring.SlotString(k)), Read: true, Bytes: resp.AppendCommandStrings(nil, "GET", k)}})
+			all := r.CallAll(t.Context(), []Request{{Slot: int(ring.SlotString(k)), Read: true, ReplicaAge: time.Minute, Bytes: resp.AppendCommandStrings(nil, "GET", k)}})
 			if all[0].Err == nil && all[0].Value.Text() != "own" {
 				t.Errorf("in a batch %q, want the owner's word", all[0].Value.Text())
 			}
@@ -65,9 +65,9 @@ func burst(t *testing.T, r *Router, k string) {
 // noted the node has answered. Its slots are not read from copies then.
 func TestHeardMeanwhile(t *testing.T) {
 	withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
-		wantOK(t, r, "own", "GET", k)
+		wantLagging(t, r, "own", "GET", k)
 		r.Table().owner(ring.SlotString(k)).markDown() // by what was true a moment ago
-		wantOK(t, r, "own", "GET", k)
+		wantLagging(t, r, "own", "GET", k)
 	})
 }
 
@@ -78,7 +78,7 @@ func TestReadsOfANodeThatLeft(t *testing.T) {
 	for i := range 4 {
 		batch, closes := i%2 == 1, i > 1 // it closes the connection when the read is there
 		withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
-			wantOK(t, r, "own", "GET", k)
+			wantLagging(t, r, "own", "GET", k)
 			<-time.After(time.Second)
 			if closes {
 				c.nodes[2].ln.Close()
@@ -98,10 +98,10 @@ func TestReadsOfANodeThatLeft(t *testing.T) {
 			}
 			c.nodes[1].set(func() { c.nodes[1].data[k] = "newer" })
 			if !batch {
-				wantOK(t, r, "newer", "GET", k)
+				wantLagging(t, r, "newer", "GET", k)
 				return
 			}
-			all := r.CallAll(t.Context(), []Request{{Slot: int(ring.SlotString(k)), Read: true, Bytes: resp.AppendCommandStrings(nil, "GET", k)}})
+			all := r.CallAll(t.Context(), []Request{{Slot: int(ring.SlotString(k)), Read: true, ReplicaAge: time.Minute, Bytes: resp.AppendCommandStrings(nil, "GET", k)}})
 			if all[0].Err != nil || all[0].Value.Text() != "newer" {
 				t.Errorf("in a batch %q, %v", all[0].Value.Text(), all[0].Err)
 			}
@@ -127,7 +127,7 @@ func TestNoTableNoCopyIsLate(t *testing.T) {
 				return nil
 			}
 		})
-		v, took, err := do(t, r, "GET", k)
+		v, took, err := doLagging(t, r, "GET", k)
 		if err != nil || v.Text() != "copy" || took > DefaultTimeout*3/4 {
 			t.Errorf("%q, %v after %v", v.Text(), err, took)
 		}

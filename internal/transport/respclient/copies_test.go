@@ -42,6 +42,33 @@ func withCopies(t *testing.T, change func(*RouterOptions), run func(t *testing.T
 	})
 }
 
+// callLagging is Router.Do for a caller that accepts the answer of a replica.
+func callLagging(ctx context.Context, r *Router, args ...string) (resp.Value, error) {
+	q, err := RequestOf(words(args...))
+	if err != nil {
+		return resp.Value{}, err
+	}
+
+	q.ReplicaAge = time.Minute
+	res := r.Call(ctx, q)
+
+	return res.Value, res.Err
+}
+
+func doLagging(t *testing.T, r *Router, args ...string) (resp.Value, time.Duration, error) {
+	start := time.Now()
+	v, err := callLagging(t.Context(), r, args...)
+
+	return v, time.Since(start), err
+}
+
+func wantLagging(t *testing.T, r *Router, want string, args ...string) {
+	t.Helper()
+	if v, _, err := doLagging(t, r, args...); (err != nil) || (v.Text() != want) {
+		t.Errorf("%s = %q, %v; want %q", strings.Join(args, " "), v.Text(), err, want)
+	}
+}
+
 func hang([]string) *act { return &act{hang: true} }
 
 // untilSilent reads until the owner of a key has said nothing for so long that the next
@@ -53,7 +80,7 @@ func untilSilent(t *testing.T, r *Router, k string, silent bool) time.Duration {
 	}
 	start := time.Now()
 	for time.Since(start) < silentAfter-DefaultTimeout/2 {
-		if v, took, err := do(t, r, "GET", k); err == nil {
+		if v, took, err := doLagging(t, r, "GET", k); err == nil {
 			t.Fatalf("%q after %v of silence, took %v", v.Text(), time.Since(start), took)
 		}
 	}
@@ -65,12 +92,12 @@ func untilSilent(t *testing.T, r *Router, k string, silent bool) time.Duration {
 // come meanwhile, are answered by the copy, however many they are.
 func TestReadsOfAnEndingProcess(t *testing.T) {
 	withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
-		wantOK(t, r, "own", "GET", k)
+		wantLagging(t, r, "own", "GET", k)
 		n := c.nodes[2]
 		n.set(func() { n.script = hang })
 		var wg sync.WaitGroup
 		read := func() {
-			if v, took, err := do(t, r, "GET", k); err != nil || v.Text() != "copy" || took > DefaultTimeout/2 {
+			if v, took, err := doLagging(t, r, "GET", k); err != nil || v.Text() != "copy" || took > DefaultTimeout/2 {
 				t.Errorf("%q, %v after %v", v.Text(), err, took)
 			}
 		}
@@ -102,12 +129,12 @@ func TestReadsMoveToCopies(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
-				wantOK(t, r, "own", "GET", k)
+				wantLagging(t, r, "own", "GET", k)
 				tt.trip(c)
 				synctest.Wait()
 				late := untilSilent(t, r, k, tt.silent)
 				for i := range 300 { // far more than the budget of retries has
-					v, took, err := do(t, r, "GET", k)
+					v, took, err := doLagging(t, r, "GET", k)
 					if i > 0 {
 						late = 0
 					}
@@ -115,7 +142,7 @@ func TestReadsMoveToCopies(t *testing.T) {
 						t.Fatalf("read %d: %q, %v after %v, want it after %v", i, v.Text(), err, took, late)
 					}
 				}
-				_, took, err := do(t, r, "SET", k, "new")
+				_, took, err := doLagging(t, r, "SET", k, "new")
 				if !errors.Is(err, errs.ErrUnavailable) || !strings.Contains(err.Error(), "n3:1") || took > DefaultTimeout {
 					t.Errorf("a write: %v after %v", err, took)
 				}
@@ -123,7 +150,7 @@ func TestReadsMoveToCopies(t *testing.T) {
 					t.Errorf("%d reads went to copies, %d retries", s.Copies, s.Retries)
 				}
 				// The connection to the copy's node is as it was.
-				if v, _, err := do(t, r, "GET", c.on(0)); err != nil || !v.IsNull() {
+				if v, _, err := doLagging(t, r, "GET", c.on(0)); err != nil || !v.IsNull() {
 					t.Errorf("another key there: %q, %v", v.Text(), err)
 				}
 				c.nodes[0].set(func() {
@@ -144,14 +171,14 @@ func TestReadsMoveToCopies(t *testing.T) {
 // TestLateIsNotRefused: who asks whether a node is gone is not told so of one that was
 // late, whoever's deadline it was.
 func TestLateIsNotRefused(t *testing.T) {
-	withCopies(t, func(o *RouterOptions) { o.OwnersOnly = true }, func(t *testing.T, c *fakeCluster, r *Router, k string) {
+	withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
 		c.nodes[2].set(func() { c.nodes[2].script = hang })
 		ctx, cancel := context.WithTimeout(t.Context(), DefaultTimeout/2)
 		defer cancel()
 		if _, err := r.Do(ctx, []byte("GET"), []byte(k)); err == nil || Refused(err) {
 			t.Errorf("the caller's deadline: %v", err)
 		}
-		if _, _, err := do(t, r, "GET", k); err == nil || Refused(err) {
+		if _, _, err := doLagging(t, r, "GET", k); err == nil || Refused(err) {
 			t.Errorf("the router's deadline: %v", err)
 		}
 	})
@@ -176,11 +203,11 @@ func TestOwnerComesBack(t *testing.T) {
 			})
 		})
 		untilSilent(t, r, k, true)
-		wantOK(t, r, "copy", "GET", k)
+		wantLagging(t, r, "copy", "GET", k)
 		<-time.After(370*time.Millisecond - time.Since(start))
-		wantOK(t, r, "copy", "GET", k)
+		wantLagging(t, r, "copy", "GET", k)
 		<-time.After(15 * time.Millisecond)
-		wantOK(t, r, "own", "GET", k)
+		wantLagging(t, r, "own", "GET", k)
 	})
 }
 
@@ -206,11 +233,11 @@ func TestSlowOwnerAnswersItself(t *testing.T) {
 					})
 				})
 				for range 40 {
-					v, _, err := do(t, r, "GET", k)
+					v, _, err := doLagging(t, r, "GET", k)
 					if err == nil && v.Text() != "own" {
 						t.Fatalf("%q", v.Text())
 					}
-					all := r.CallAll(t.Context(), []Request{{Slot: int(ring.SlotString(k)), Read: true, Bytes: resp.AppendCommandStrings(nil, "GET", k)}})
+					all := r.CallAll(t.Context(), []Request{{Slot: int(ring.SlotString(k)), Read: true, ReplicaAge: time.Minute, Bytes: resp.AppendCommandStrings(nil, "GET", k)}})
 					if all[0].Err == nil && all[0].Value.Text() != "own" {
 						t.Fatalf("in a batch %q", all[0].Value.Text())
 					}
@@ -240,7 +267,7 @@ func TestCopiesSayNothingOfAbsence(t *testing.T) {
 					c.nodes[0].script = replyTo("GET", func() *act { return &act{reply: tt.reply} })
 				}
 			})
-			_, took, err := do(t, r, "GET", k)
+			_, took, err := doLagging(t, r, "GET", k)
 			if !errors.Is(err, errs.ErrUnavailable) || !strings.Contains(err.Error(), "n3:1") || took > DefaultTimeout {
 				t.Errorf("%s: %v after %v", tt.name, err, took)
 			}
@@ -258,20 +285,26 @@ func TestCopiesSayNothingOfAbsence(t *testing.T) {
 			})
 		}
 		c.nodes[1].set(func() { c.nodes[1].data[k] = "taken over" })
-		wantOK(t, r, "taken over", "GET", k)
+		wantLagging(t, r, "taken over", "GET", k)
 	})
 }
 
-// TestNoCopies: without a retry, or with owners only, no copy is asked.
-func TestNoCopies(t *testing.T) {
-	for name, change := range map[string]func(o *RouterOptions){
-		"no retry": func(o *RouterOptions) { o.NoRetry = true }, "owners only": func(o *RouterOptions) { o.OwnersOnly = true },
-	} {
+func TestNoCopyIsAskedWithoutAnAgeOrARetry(t *testing.T) {
+	for name, tt := range map[string]struct {
+		noRetry bool
+		age     time.Duration
+	}{"no retry": {true, time.Minute}, "no age": {}} {
 		t.Run(name, func(t *testing.T) {
-			withCopies(t, change, func(t *testing.T, c *fakeCluster, r *Router, k string) {
+			withCopies(t, func(o *RouterOptions) { o.NoRetry = tt.noRetry }, func(t *testing.T, c *fakeCluster, r *Router, k string) {
 				c.nodes[2].set(func() { c.nodes[2].script = hang })
-				if v, _, err := do(t, r, "GET", k); err == nil {
-					t.Errorf("%q", v.Text())
+				q := Request{Slot: int(ring.SlotString(k)), Read: true, ReplicaAge: tt.age, Bytes: resp.AppendCommandStrings(nil, "GET", k)}
+
+				for range 20 {
+					for _, res := range append(r.CallAll(t.Context(), []Request{q}), r.Call(t.Context(), q)) {
+						if res.Err == nil {
+							t.Fatalf("got %q while the owner is silent, want an error", res.Value.Text())
+						}
+					}
 				}
 				if c.nodes[0].count("GET") != 0 {
 					t.Error("the copy was asked")
@@ -291,7 +324,7 @@ func TestBatchesMoveToCopies(t *testing.T) {
 			for i := 0; len(reqs) < 60; i++ {
 				key := fmt.Sprintf("b%d", i)
 				slot := ring.SlotString(key)
-				reqs = append(reqs, Request{Slot: int(slot), Read: true, Bytes: resp.AppendCommandStrings(nil, "GET", key)})
+				reqs = append(reqs, Request{Slot: int(slot), Read: true, ReplicaAge: time.Minute, Bytes: resp.AppendCommandStrings(nil, "GET", key)})
 				if c.even(slot) == "n3:1" {
 					c.nodes[0].copies[key] = "c" + key
 					want = append(want, "c"+key)
@@ -326,7 +359,7 @@ func TestCopiesBesideOthers(t *testing.T) {
 		c.nodes[2].set(func() { c.nodes[2].script = hang })
 		untilSilent(t, r, k, true)
 		own := c.on(0)
-		wantOK(t, r, "OK", "SET", own, "v")
+		wantLagging(t, r, "OK", "SET", own, "v")
 		var wg sync.WaitGroup
 		for i := range 50 {
 			wg.Go(func() {
@@ -335,7 +368,7 @@ func TestCopiesBesideOthers(t *testing.T) {
 					key, want = k, "copy"
 				}
 				for range 20 {
-					v, err := r.Do(context.Background(), []byte("GET"), []byte(key))
+					v, err := callLagging(context.Background(), r, "GET", key)
 					if err != nil || v.Text() != want {
 						t.Errorf("%q, %v, want %q", v.Text(), err, want)
 					}

@@ -37,6 +37,7 @@ type fakeNode struct {
 	replicas func(slot uint16) string // who keeps copies; nil: nobody
 	copies   map[string]string        // that this node keeps
 	takes    map[net.Conn]bool        // connections with READONLY
+	allows   map[net.Conn]bool        // connections whose next command may get a copy
 	taking   bool                     // that of the present command
 	resp2    bool                     // has no HELLO
 	data     map[string]string
@@ -209,7 +210,11 @@ func (n *fakeNode) answer(nc net.Conn, w *resp.Writer, args []string, asking *bo
 		}
 		n.takes[nc] = name == "READONLY"
 	}
-	n.taking = n.takes[nc]
+	n.taking = n.takes[nc] || n.allows[nc]
+	if n.allows == nil {
+		n.allows = map[net.Conn]bool{}
+	}
+	n.allows[nc] = (name == "CLIENT") && strings.HasPrefix(args[len(args)-1], "next-replica=")
 	if name != "HELLO" && name != "CLUSTER" && name != "READONLY" && name != "READWRITE" {
 		n.log = append(n.log, strings.Join(args, " "))
 	}

@@ -21,8 +21,9 @@ type Local struct {
 type LocalRequest struct {
 	Bytes []byte // one encoded command
 	DB    int
-	Copy  bool      // a replica may answer
 	Until time.Time // ends a wait for a slot that is changing its owner
+
+	ReplicaAge time.Duration // how far behind a replica may be that answers; 0 if none may
 }
 
 // IsLocal tells whether an address is that of RouterOptions.Local.
@@ -44,7 +45,11 @@ func (r *Router) attemptLocally(ctx context.Context, o *op, req []byte) (res Res
 	}
 
 	until, _ := o.lag.extend(o.until)
-	res.Value, done, res.Err = r.o.Local.Execute(ctx, LocalRequest{Bytes: req, DB: r.o.Conn.DB, Copy: o.copy, Until: until})
+	q := LocalRequest{Bytes: req, DB: r.o.Conn.DB, Until: until}
+	if o.copy {
+		q.ReplicaAge = o.replicaAge
+	}
+	res.Value, done, res.Err = r.o.Local.Execute(ctx, q)
 	if !done {
 		return res, false
 	}

@@ -35,6 +35,8 @@ type op struct {
 	copy      bool            // the next attempt goes to a copy
 	cause     *Error          // why it does
 	lost      bool            // no connection to the owner can be had: the table may be old
+
+	replicaAge time.Duration // as in Request
 }
 
 func (r *Router) newOp(ctx context.Context, q Request) op {
@@ -42,7 +44,7 @@ func (r *Router) newOp(ctx context.Context, q Request) op {
 	if now.IsZero() {
 		now = time.Now()
 	}
-	o := op{request: q.Bytes, slot: q.Slot, read: q.Read, now: now, until: now.Add(r.Timeout())}
+	o := op{request: q.Bytes, slot: q.Slot, read: q.Read, replicaAge: q.ReplicaAge, now: now, until: now.Add(r.Timeout())}
 	if q.Timeout > 0 {
 		o.until = now.Add(q.Timeout + r.Distance())
 	}
@@ -175,7 +177,7 @@ func (r *Router) sendTo(ctx context.Context, e *endpoint, cl *call, o *op, req [
 			return nil, err
 		}
 		if o.copy {
-			err = c.sendCopy(cl, req, o.until, o.now)
+			err = c.sendCopies([]*call{cl}, [][]byte{req}, func(int) time.Duration { return o.replicaAge }, o.until, o.now)
 		} else {
 			err = c.send(cl, req, o.until, o.now, o.ask)
 		}

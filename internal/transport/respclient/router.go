@@ -107,6 +107,9 @@ type Request struct {
 	Slot int
 	// Read says that executing the command twice, or late, does no harm.
 	Read bool
+	// ReplicaAge lets a replica answer a read while the owner is silent or gone, unless the replica is
+	// further behind than this. Below a millisecond, only the owner answers.
+	ReplicaAge time.Duration
 	// Tolerant says that Timeout does not end the call while this process is behind with its
 	// own work (see lagMeter). In a batch, the first request decides.
 	Tolerant bool
