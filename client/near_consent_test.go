@@ -66,10 +66,13 @@ func TestTypedCacheKeepsAHotKeyOnlyWithConsent(t *testing.T) {
 // readOften reads the key "k" 4,000 times a second.
 func readOften(ctx context.Context, c *cache, d time.Duration) {
 	for range d / (50 * ms) {
-		for range 200 {
-			c.Get(ctx, "k")
-		}
-		pass(50 * ms)
+		next := time.Now().Add(50 * ms)
+		together(8, func(int) {
+			for range 25 {
+				c.Get(ctx, "k")
+			}
+		})
+		pass(time.Until(next))
 	}
 }
 

@@ -61,12 +61,14 @@ func TestNearFrozenOwnerHidesItsReplica(t *testing.T) {
 	notShort(t)
 	needsOwnNodes(t)
 	inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: 1}, func(w *world) {
-		p := &process{Client: w.connect(client.Options{Near: client.NearAll, Timeout: time.Second}), w: w}
-		p.set("k", "v")
+		c := w.cacheOn(w.connect(client.Options{Near: client.NearAll, Timeout: time.Second}), options{MaxStale: time.Minute})
+		w.ok(c.Set(w.Context(), "{k}1", "v"))
 		pass(10 * time.Second)
-		p.get("{k}")
-		w.Freeze(w.Owner("k"))
-		w.equal("read", p.get("k"), "v")
+		c.Get(w.Context(), "{k}2")
+		w.Freeze(w.Owner("c:{k}1"))
+		w.gets(c, "{k}1", "v") // from memory, once its shared request has timed out
+		pass(400 * ms)
+		w.gets(c, "{k}1", "v", client.SourceCopy)
 	})
 }
 

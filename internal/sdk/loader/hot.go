@@ -24,6 +24,9 @@ func (c *Cache[K, V]) getHot(ctx context.Context, k *nearcache.Key, key K, name 
 		e = k.Cached()
 	}
 	cached := e != nil
+	if !cached && c.needsReplica(ctx, k) {
+		return false
+	}
 	if mayLag && !cached && c.asksNear(k) && c.loading(name) == nil {
 		e = k.Fetch()
 	}
@@ -39,6 +42,12 @@ func (c *Cache[K, V]) getHot(ctx context.Context, k *nearcache.Key, key K, name 
 	c.resolve(ctx, key, name, call, *began, &reply, nil, r)
 
 	return true
+}
+
+// needsReplica tells whether a read should go its own way, because the requests of the near cache
+// wait for a silent owner. They are shared with callers that accept no replica.
+func (c *Cache[K, V]) needsReplica(ctx context.Context, k *nearcache.Key) bool {
+	return (c.replicaAge(ctx) > 0) && k.Silent()
 }
 
 // loading returns what is closed at the end of the load that callers of a key wait for, or nil.
@@ -96,7 +105,7 @@ func (c *Cache[K, V]) fromAged(k *nearcache.Key, name string, r *Result[V]) bool
 // renewAged reads at the owner, since the lag of any cache on the way would add to the age.
 func (c *Cache[K, V]) renewAged(ctx context.Context, k *nearcache.Key, key K, name string, call *Call[K, V], began moment, r *Result[V]) {
 	var reply Reply
-	if !c.readShared(ctx, k, name, began.time, &reply) {
+	if c.needsReplica(ctx, k) || !c.readShared(ctx, k, name, began.time, &reply) {
 		reply = c.rt.read(ctx, name, began.time, Leeway{Replica: c.replicaAge(ctx)})
 	}
 	c.resolve(ctx, key, name, call, began, &reply, k, r)

@@ -58,8 +58,6 @@ type RouterOptions struct {
 	Timeout time.Duration
 	// NoRetry switches the one retry off. Redirects are still followed.
 	NoRetry bool
-	// OwnersOnly means that no read goes to a copy.
-	OwnersOnly bool
 	// RefreshEvery is the period of background refreshes; negative is never.
 	RefreshEvery time.Duration
 	// OnFailure, if set, follows each request that the cluster has failed. It must not block.
