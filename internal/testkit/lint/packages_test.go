@@ -57,6 +57,8 @@ var Limits = []Limit{
 		Why: "sizes are written alike in the configuration and in rules"},
 	{Path: "internal/lib/cputime", Modules: []string{xSys}, NoGo: true,
 		Why: "scripts and transactions are bounded by their own work in one way"},
+	{Path: "internal/lib/sleepclock", Modules: []string{xSys}, NoGo: true,
+		Why: "the reading that needs it notices a suspend, so no timer has to be on time"},
 	{Path: "internal/lib/retryset", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "failed deletes are kept in one way; when to repeat them is the caller's rule"},
 	{Path: "internal/lib/smallsort", NoGo: true,
