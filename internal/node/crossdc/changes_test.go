@@ -48,7 +48,7 @@ func TestWhichCommandsDrop(t *testing.T) {
 			"EVAL redis.call('SET',KEYS[1],2) 1 $"},
 		{true, false}: {"SET $ 1 EX 10", "SET $ 2 IFEQ 1", "INCR $", "RENAME $ $x", "GETEX $ EX 10", "MULTI;INCR $;EXEC", "EVAL redis.call('INCR',KEYS[1]) 1 $"},
 		{false, true}: {"EXPIRE $ 500"},
-		{false, false}: {"GET $", "SET $ 1", "SET $ 1 EX 500", "SET $ 2 NX", "SETNX $ 2", "MSETNX $ 2", "EVAL redis.call('SET',KEYS[1],2,'NX') 1 $", "SET $ 2 IFEQ 5", "PERSIST $",
+		{false, false}: {"GET $", "SET $ 1", "SET $ 1 EX 500", "SET $ 2 NX", "SETNX $ 2", "MSETNX $ 2", "RING META $ ms 2 ME", "RING META $ mg - N30", "EVAL redis.call('SET',KEYS[1],2,'NX') 1 $", "SET $ 2 IFEQ 5", "PERSIST $",
 			"RING META $ mg - v", "RING META $ mg - T500", "EXPIRE $ 500 GT", "GETEX $ EX 500", "TOUCH $", "COPY $ $x REPLACE", "MULTI;DEL $;DISCARD"},
 	}
 	for _, single := range []bool{false, true} {

@@ -29,10 +29,8 @@ func (s *Service) needsComparison(e *engine.Edit) bool {
 		return false
 	}
 
-	// A refill under a mark is deleted when the mark ends, so a second one will follow.
-	_, marked := s.slots[e.Slot].marks[string(e.Key)]
 	refill := s.refills.expects(e.Key, millis(s.eng.Now()))
-	if refill && !marked {
+	if refill {
 		s.refills.forget(e.Key)
 	}
 
@@ -78,6 +76,7 @@ func (s *Service) compare(l *clusterLink, tx *engine.Txn, name []byte, digest ui
 	key := tx.SelectName(name)
 	before, marked := s.slots[tx.Slot()].marks[string(name)]
 	after := conflictRules.invalidate(before, l.serial, now)
+	after.compared = !marked || before.compared
 
 	g, present := tx.Stat(key)
 	if !present || ((g.Type == engine.TypeString) && loader.IsLease(g.Head())) {
@@ -87,7 +86,6 @@ func (s *Service) compare(l *clusterLink, tx *engine.Txn, name []byte, digest ui
 
 		// A third cluster may still give the old value.
 		if len(s.all()) > 1 {
-			after.compared = !marked || before.compared
 			after.rewritten = before.rewritten
 			s.setMark(tx.Slot(), name, after)
 		}
@@ -103,7 +101,7 @@ func (s *Service) compare(l *clusterLink, tx *engine.Txn, name []byte, digest ui
 
 	until := now + defaultTTL
 	if g.Deadline != 0 {
-		until = max(millis(g.Deadline), now+holdOff)
+		until = millis(g.Deadline)
 	}
 
 	remove(tx, name)

@@ -68,12 +68,30 @@ func TestValuesThatDifferAtEveryLoadDoNotChaseEachOther(t *testing.T) {
 						pass(pause / 2)
 					}
 
-					// Each side loads once, again after its removal, and again when the mark ends.
-					if loads > 6 {
-						w.Errorf("the page was loaded %d times in five minutes, want 6 at most", loads)
+					// Each side loads once, and one of them again after the removal.
+					if loads > 3 {
+						w.Errorf("the page was loaded %d times in five minutes, want 3 at most", loads)
 					}
 				})
 			})
 		}
 	}
+}
+
+func TestOnlyOneWriteCountsAsTheRefill(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(1, 1, invalidationsOnly)
+		east.set("first", time.Hour, "k")
+		pass(calm)
+		west.set("second", time.Hour, "k")
+		pass(soon)
+
+		east.set("refill", time.Second, "k")
+		pass(2 * time.Second)
+		west.want("second", "GET k")
+
+		east.set("update", time.Hour, "k")
+		pass(soon)
+		west.wantHolding(0, "second", []string{"k"})
+	})
 }

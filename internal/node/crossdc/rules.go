@@ -68,7 +68,7 @@ type mark struct {
 	at        moment
 	by        uint32 // the serial of the link; 0 for several
 	rewritten bool   // by a client here, perhaps from a database replica that lagged
-	compared  bool   // only by a comparison that found no value, so a client's write is an ordinary fill
+	compared  bool   // only by comparisons, so a client's write is an ordinary fill, and stays
 }
 
 // past is what a node knows about the latest changes of a key.

@@ -198,3 +198,7 @@ func (m *Meta) debug(dst []byte) []byte {
 	return fmt.Appendf(m.appendKey(append(dst, "ME "...)), " exp=%d la=%d cas=%d fetch=%s cls=1 size=%d\r\n",
 		m.remaining(m.Deadline), m.Idle, casOf(m.Value), [...]string{"no", "yes"}[min(m.Reads, 1)], len(m.Key)+len(m.Value))
 }
+
+// Adds reports whether an executed command has created its key only because that was missing: an add, or a
+// lease or a counter that is made on demand.
+func (m *Meta) Adds() bool { return !m.Found && ((string(m.Verb) != "ms") || (m.mode == 'E')) }

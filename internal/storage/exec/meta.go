@@ -34,7 +34,7 @@ func meta(c *Call) {
 		c.remove(key)
 	case m.Effect == memcache.Touch:
 		c.setDeadline(start, key, m.Deadline)
-	case c.putAt(start, key, m.Value, m.Deadline):
+	case c.putWith(&setOptions{nx: m.Adds()}, start, key, m.Value, m.Deadline):
 		c.announceSet(key, m.Deadline)
 	case string(m.Verb) == "md": // there is no room for the mark, and the value must not pass for fresh
 		c.remove(key)

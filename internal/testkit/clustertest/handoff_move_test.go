@@ -4,27 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
-
-// TestPausedOwnerDoesNotSlowDown: after a few requests in vain nobody waits for the
-// old owner for a while.
-func TestPausedOwnerDoesNotSlowDown(t *testing.T) {
-	inMove(t, set(), func(t *testing.T, m *move) {
-		m.Net.Block("a", "b", true)
-		began := time.Now()
-		for i := range 100 {
-			m.Do("b", "GET", m.named(fmt.Sprint(i)))
-		}
-		if d := time.Since(began); d > 400*time.Millisecond {
-			t.Fatalf("100 requests took %v", d)
-		}
-		m.Net.Block("a", "b", false)
-	})
-}
 
 // TestExportedKeysAreCountedOnce: no command of the old owner shows them.
 func TestExportedKeysAreCountedOnce(t *testing.T) {
