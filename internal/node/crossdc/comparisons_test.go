@@ -68,9 +68,9 @@ func TestValuesThatDifferAtEveryLoadDoNotChaseEachOther(t *testing.T) {
 						pass(pause / 2)
 					}
 
-					// Each side loads once, and one of them again after the removal.
-					if loads > 3 {
-						w.Errorf("the page was loaded %d times in five minutes, want 3 at most", loads)
+					// The first loads cross, so each side removes the other's value, and loads once more.
+					if loads > 4 {
+						w.Errorf("the page was loaded %d times in five minutes, want 4 at most", loads)
 					}
 				})
 			})
