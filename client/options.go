@@ -75,8 +75,6 @@ type Options struct {
 	StallAfter time.Duration
 	// Retry is RetryOnce by default; see NoRetry.
 	Retry Retry
-	// OwnersOnly has no effect: only a cache with MaxStale reads replicas.
-	OwnersOnly bool
 	// MaxInFlight bounds the unanswered requests per node, 16384 by default.
 	// Above it calls fail at once with ErrOverloaded.
 	MaxInFlight int

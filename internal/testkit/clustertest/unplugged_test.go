@@ -323,7 +323,7 @@ func TestProxyAndSDKWereSentToABusyNodeBeforeItHadMerged(t *testing.T) {
 	for _, lasts := range []time.Duration{20 * time.Second, 70 * time.Second} {
 		simulate(t, func(t *testing.T, s *Sim) {
 			u := newUnplugged(t, s, 3)
-			sdk := u.sdk(client.Options{RefreshEvery: 100 * time.Millisecond, Near: client.NearOff, OwnersOnly: true})
+			sdk := u.sdk(client.Options{RefreshEvery: 100 * time.Millisecond, Near: client.NearOff})
 			defer sdk.Close()
 			p := u.proxyAt("client", server.Options{})
 			defer p.Close()
