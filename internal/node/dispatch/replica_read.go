@@ -21,9 +21,9 @@ func acceptsAnyAge(s Session) bool { return s.ReadOnly() && !s.ReadsFresh() && !
 
 // hasCopyWithin tells whether this node has copies of a slot that are at most age ms behind.
 func (d *Dispatcher) hasCopyWithin(slot uint16, age int64) bool {
-	of, ok := d.cluster.Barrier.Copies().Of(slot)
+	owner, ok := d.cluster.Barrier.Copies().Of(slot)
 
-	return ok && (d.cluster.Replicas.CurrentWithin(of, age) || d.bridgesRestart(of, slot, age))
+	return ok && (d.cluster.Replicas.CurrentWithin(owner, age) || d.bridgesRestart(owner, slot, age))
 }
 
 // replicaAge is by how many ms a copy that answers may be behind; 0: there is no limit.
