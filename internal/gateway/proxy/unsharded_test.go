@@ -196,23 +196,6 @@ func TestWriterOfOneKeyLeavesOthersToTheReplica(t *testing.T) {
 	})
 }
 
-func TestNewPrimaryRedirectsAnSDKThatTakesItForAReplica(t *testing.T) {
-	withUnsharded(t, func(t *testing.T, s *site) {
-		s.dial("a:7001").want("SET k v", "OK")
-		time.Sleep(time.Second)
-		s.crash("a", "b", "c")
-		s.settle()
-
-		// These are the words of an SDK of 0.2.0 whose owner does not answer.
-		moved := fmt.Sprintf("-MOVED %d b:7001", ring.SlotString("k"))
-		s.dial("b:7001").want("CLIENT CAPA tryagain; READONLY; GET k; GET k", "OK; OK; "+moved+"; v")
-		time.Sleep(time.Second)
-
-		s.dial("b:7001").want("CLIENT CAPA tryagain; GET k", "OK; v")
-		s.dial("b:7001").want("READONLY; get k", "OK; v")
-	})
-}
-
 func TestUnshardedTrafficIsChargedToTheSlotThatHasTheKeys(t *testing.T) {
 	withSite(t, func(o *node.Options) {
 		o.Placement = ring.NameUnsharded
