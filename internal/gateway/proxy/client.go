@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"sync"
 	"time"
@@ -30,9 +29,10 @@ type client struct {
 	// Guarded by the loop.
 	pipe     *respclient.Pipeline // of the requests in flight
 	inFlight int
-	writing  int       // those of them that may write
-	storing  int       // those that a message must not overtake
-	drained  sync.Cond // inFlight or storing has reached 0
+	writing  int           // those of them that may write
+	storing  int           // those that a message must not overtake
+	storedAt time.Duration // when the last of those was answered without a failure
+	drained  sync.Cond     // inFlight or storing has reached 0
 	queue    []job
 	running  bool // a goroutine works on the queue; new commands join it
 	leaving  bool
@@ -223,7 +223,7 @@ func (c *client) finish(r *request) {
 	now := time.Since(c.p.started)
 	// A failure gives the next command no new time. Otherwise a long pipeline to a dead node would wait
 	// for one timeout after the other.
-	if !bytes.HasPrefix(r.reply.Buf, []byte("-RC")) || now > r.call.Deadline+c.p.o.Timeout {
+	if !r.hasFailed() || now > r.call.Deadline+c.p.o.Timeout {
 		c.progress = now
 	}
 	c.loop.Lock()

@@ -63,6 +63,43 @@ func TestMessagesWaitNeitherForEachOtherNorForReads(t *testing.T) {
 	})
 }
 
+// Each pair takes a round trip, so the pipeline as a whole takes several timeouts.
+func TestWritesDoNotTimeOutBehindTheMessagesOfTheirOwnPipeline(t *testing.T) {
+	const pairs = 100
+
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{Timeout: time.Second})
+		for _, name := range []string{"a", "b", "c"} {
+			s.Net.Distance("proxy", name, 20*time.Millisecond)
+		}
+
+		replies := s.dial(p.Addr()).do(numbered("SET k%d v; PUBLISH news m;", pairs))
+		if stored := strings.Count(replies, "OK; 0"); stored != pairs {
+			t.Errorf("%d of %d pairs have succeeded: %.900s", stored, pairs, replies)
+		}
+	})
+}
+
+func TestWritesBetweenMessagesShareOneTimeoutAtASilentNode(t *testing.T) {
+	const timeout = 250 * time.Millisecond
+
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{Timeout: timeout})
+		_, others := publishingNode(p)
+		pair := "SET " + keyAt(p, others[0]) + " v; PUBLISH news m;"
+		c := s.dial(p.Addr())
+		c.want(pair, "OK; 0")
+
+		s.Net.Distance("proxy", others[0], 20*timeout)
+
+		began := time.Now()
+		c.do(strings.Repeat(pair, 8))
+		if took := time.Since(began); took > 4*timeout {
+			t.Errorf("8 writes took %v to fail, with a timeout of %v", took, timeout)
+		}
+	})
+}
+
 // Each connection counts in a slot of its own, with commands that take different ways through the proxy.
 // If two of them changed places, a reply would have another number.
 func TestCommandsOfOneSlotKeepTheirOrderWhileTheClusterChanges(t *testing.T) {

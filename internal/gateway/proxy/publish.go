@@ -42,5 +42,9 @@ func (c *client) awaitStores(sh *shape, cmd *Command) (waited bool) {
 		c.drained.Wait()
 	}
 
+	// The commands behind this one have waited too, and a long pipeline waits once for each message. That is no fault of
+	// a node, so their time counts from here. A write that has failed gives them no new time.
+	c.progress = max(c.progress, c.storedAt)
+
 	return true
 }

@@ -258,6 +258,9 @@ func (r *request) complete() {
 	stored := mayStore(r.cmd)
 	if stored {
 		c.storing--
+		if !r.hasFailed() {
+			c.storedAt = c.loop.Now()
+		}
 	}
 	c.inFlight--
 	if c.running && ((c.inFlight == 0) || (stored && (c.storing == 0))) {
@@ -265,6 +268,9 @@ func (r *request) complete() {
 	}
 	r.finish(c.loop.Now())
 }
+
+// hasFailed reports whether the reply is one of our own errors, such as that of a timeout.
+func (r *request) hasFailed() bool { return bytes.HasPrefix(r.reply.Buf, []byte("-RC")) }
 
 // finish counts a request and hands its reply to the session.
 func (r *request) finish(now time.Duration) {
