@@ -13,13 +13,16 @@ import (
 
 func TestMessageDoesNotOvertakeAnEarlierWrite(t *testing.T) {
 	for name, c := range map[string]struct{ subscribe, commands string }{
-		"PUBLISH":          {"SUBSCRIBE $near", "SET $far new; PUBLISH $near m"},
-		"SPUBLISH":         {"SSUBSCRIBE $near", "SET $far new; SPUBLISH $near m"},
-		"after a read":     {"SUBSCRIBE $near", "SET $far new; GET $near; PUBLISH $near m"},
-		"after MSET":       {"SUBSCRIBE $near", "MSET $near new $far new; PUBLISH $near m"},
-		"after a script":   {"SUBSCRIBE $near", "EVAL return(redis.call('set',KEYS[1],'new')) 1 $far; PUBLISH $near m"},
-		"after EXEC":       {"SUBSCRIBE $near", "MULTI; SET $far new; EXEC; PUBLISH $near m"},
-		"in a transaction": {"SUBSCRIBE $near", "SET $far new; MULTI; SET $near v; PUBLISH $near m; EXEC"},
+		"PUBLISH":             {"SUBSCRIBE $near", "SET $far new; PUBLISH $near m"},
+		"SPUBLISH":            {"SSUBSCRIBE $near", "SET $far new; SPUBLISH $near m"},
+		"after a read":        {"SUBSCRIBE $near", "SET $far new; GET $near; PUBLISH $near m"},
+		"after MSET":          {"SUBSCRIBE $near", "MSET $near new $far new; PUBLISH $near m"},
+		"after a script":      {"SUBSCRIBE $near", "EVAL return(redis.call('set',KEYS[1],'new')) 1 $far; PUBLISH $near m"},
+		"after EXEC":          {"SUBSCRIBE $near", "MULTI; SET $far new; EXEC; PUBLISH $near m"},
+		"in a transaction":    {"SUBSCRIBE $near", "SET $far new; MULTI; SET $near v; PUBLISH $near m; EXEC"},
+		"by a script":         {"SUBSCRIBE $near", "SET $far new; EVAL return(redis.call('Publish',KEYS[1],'m')) 1 $near"},
+		"by a queued script":  {"SUBSCRIBE $near", "SET $far new; MULTI; EVAL return(redis.call('publish',KEYS[1],'m')) 1 $near; EXEC"},
+		"by a keyless script": {"SUBSCRIBE $near", "SET $far new; EVAL return(redis.call('publish',ARGV[1],'m')) 0 $near"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, nil, func(t *testing.T, s *site) {
@@ -59,6 +62,27 @@ func TestMessagesWaitNeitherForEachOtherNorForReads(t *testing.T) {
 		l.read(8)
 		if took := time.Since(began); took > 5*distance {
 			t.Errorf("8 messages took %v, want two round trips", took)
+		}
+	})
+}
+
+func TestScriptsStayPipelinedUnlessTheyPublish(t *testing.T) {
+	const distance = 20 * time.Millisecond
+
+	withSite(t, nil, func(t *testing.T, s *site) {
+		p := s.proxy("proxy", Options{})
+		c := s.dial(p.Addr())
+		scripts := numbered("EVAL return(redis.call('incr',KEYS[1])) 1 k%d;", 30)
+		c.do(scripts)
+
+		for _, name := range []string{"a", "b", "c"} {
+			s.Net.Distance("proxy", name, distance)
+		}
+
+		began := time.Now()
+		c.do(scripts)
+		if took := time.Since(began); took > 3*distance {
+			t.Errorf("30 scripts took %v, want one round trip", took)
 		}
 	})
 }

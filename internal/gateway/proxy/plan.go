@@ -98,7 +98,7 @@ func (c *client) runPlan(jobs []job) int {
 		if j.r == nil || j.kind == local || j.r.account != as || j.r.proto != proto || j.kind == blocking || j.kind == purging {
 			break
 		}
-		if stores && j.publishes() { // a write has reached both sides only when Run returns
+		if stores && (j.publishes() || j.sendsPublishingScript()) { // a write has reached both sides only when Run returns
 			break
 		}
 		stores = stores || mayStore(j.Spec)

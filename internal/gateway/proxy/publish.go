@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -17,6 +18,29 @@ func (c *Command) publishes() bool {
 	return isMessage(c.Spec.ID) || slices.ContainsFunc(c.Queued, func(queued Command) bool { return isMessage(queued.Spec.ID) })
 }
 
+// sendsPublishingScript reports whether a command or transaction has the source of a script that names PUBLISH or SPUBLISH.
+// A digest does not show that, and if every EVALSHA waited, no pipeline of scripts would be one any more.
+func (c *Command) sendsPublishingScript() bool {
+	if c.sendsScript() {
+		return namesPublish(c.Args[1])
+	}
+
+	return slices.ContainsFunc(c.Queued, func(queued Command) bool { return queued.sendsPublishingScript() })
+}
+
+// namesPublish ignores the case, and makes no copy of the source.
+func namesPublish(source []byte) bool {
+	const word = "publish"
+
+	for i := range len(source) - len(word) + 1 {
+		if ((source[i] == 'p') || (source[i] == 'P')) && bytes.EqualFold(source[i:i+len(word)], []byte(word)) {
+			return true
+		}
+	}
+
+	return false
+}
+
 // mayStore reports whether a later message has to wait for a command.
 func mayStore(cmd *command.Command) bool {
 	return !cmd.Flags.Has(command.ReadOnly) && !isMessage(cmd.ID)
@@ -24,7 +48,12 @@ func mayStore(cmd *command.Command) bool {
 
 // wouldOvertake reports whether a command is a message that cannot be sent yet. The loop is locked.
 func (c *client) wouldOvertake(sh *shape, cmd *Command) bool {
-	return (c.storing > 0) && sh.cluster && cmd.publishes()
+	if (c.storing == 0) || !sh.cluster {
+		return false
+	}
+
+	// A script keeps its order with the writes of its slot, and an unsharded cluster has only one.
+	return cmd.publishes() || (sh.sharded() && cmd.sendsPublishingScript())
 }
 
 // awaitStores waits until a command would overtake no write, and reports whether it had to. Reads stay in flight,
