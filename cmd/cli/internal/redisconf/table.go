@@ -59,6 +59,7 @@ var refused = map[string]objection{
 	"loadmodule":                {"", "modules cannot be loaded; remove it if no client uses the module's commands"},
 	"min-replicas-to-write":     {"0", noQuorum},
 	"min-slaves-to-write":       {"0", noQuorum},
+	"preload-file":              {"", "is not read; remove it, and name an RDB file with dir and dbfilename, or copy the keys with `ringcache import`"},
 	"rdma-port":                 {"0", "there is no RDMA; remove it, and connect by TCP"},
 	"rename-command":            {"", "a single node can remove a command, with \"\" as the new name, but none can be renamed; deny it instead, as in: user default on >PASSWORD ~* &* +@all -flushall -config"},
 	"replicaof":                 {"no one", noPrimary},
@@ -70,6 +71,8 @@ var refused = map[string]objection{
 	"tls-ciphers":               {"", noCiphers},
 	"tls-ciphersuites":          {"", noCiphers},
 	"tls-client-key-file-pass":  {"", noPassphrase},
+	"tls-expected-peer-name":    {"", "a certificate's names are not compared with a list; remove it, and let tls-ca-cert-file trust only the peers"},
+	"tls-groups":                {"", noCiphers},
 	"tls-key-file-pass":         {"", noPassphrase},
 	"unixsocketgroup":           {"", "the group is not changed; remove it, and put the socket into a setgid directory of that group"},
 }
@@ -88,10 +91,10 @@ var replaced = map[string]objection{
 // another form. They include those of old releases, whose files are still in use.
 const meaningless = `acllog-max-len active-expire-effort activedefrag activerehashing always-show-logo
 	aof_rewrite_cpulist appenddirname appendfilename appendfsync backupdirname bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist
-	client-output-buffer-limit crash-log-enabled crash-memcheck-enabled disable-thp
+	bitmap-default-roaring client-output-buffer-limit config-rewrite-source-aware crash-log-enabled crash-memcheck-enabled disable-thp
 	dual-channel-replication-enabled dynamic-hz enable-module-command enable-protected-configs events-per-io-thread
 	extended-redis-compatibility glueoutputbuf gopher-enabled hash-seed hide-user-data-from-log hll-sparse-max-bytes hz
-	ignore-warnings import-mode io-threads io-threads-do-reads jemalloc-bg-thread key-memory-histograms latency-tracking
+	ignore-warnings import-mode io-threads io-threads-client-types io-threads-do-reads jemalloc-bg-thread key-memory-histograms latency-tracking
 	latency-tracking-info-percentiles lfu-decay-time lfu-log-factor list-compress-depth locale-collate
 	log-timestamp-format lookahead lua-replicate-commands masterauth masteruser
 	max-new-connections-per-cycle max-new-tls-connections-per-cycle maxmemory-eviction-tenacity maxmemory-samples
