@@ -50,8 +50,9 @@ func TestReplayOfANewNodeKeepsEachTurnInItsPlace(t *testing.T) {
 
 // turnsAndMessages reads n of them from a feed. A turn is shown with its seconds since a time, and a message by its text.
 func turnsAndMessages(feed *peerConn, n int, since time.Time) string {
-	var got []string
+	_ = feed.SetReadDeadline(time.Now().Add(10 * time.Second)) // the reads meet any error too
 
+	var got []string
 	for len(got) < n {
 		v, err := feed.value()
 		if err != nil {
