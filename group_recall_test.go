@@ -148,3 +148,24 @@ func TestGroupSecondDeleteEndsCopiesToo(t *testing.T) {
 		c.gets(reader, key, "2")
 	})
 }
+
+func TestGroupClosesWhileARepeatedDeleteWaitsForCopies(t *testing.T) {
+	withGroups(t, func(c *groupCluster) {
+		var keys []string
+		for i := range 20 {
+			keys = append(keys, c.key(fmt.Sprint("k", i), "b"))
+		}
+
+		c.sim.Kill("b")
+		if err := c.a.Invalidate(c.Context(), keys...); !errors.Is(err, ErrDeletePending) {
+			c.Fatalf("Invalidate at a dead owner returned %v, want pending deletes", err)
+		}
+
+		// Some keys are a's own now. Their deletes succeed whatever the context says, and then outwait b's copies.
+		c.sim.Rumours.Bury(c.sim.ID("a"), c.sim.ID("b"))
+		c.sim.Rumours.Bury(c.sim.ID("c"), c.sim.ID("b"))
+		<-time.After(hotTTL * 4 / 5)
+
+		c.takes("Close", 0, hotTTL, c.a.g.Close)
+	})
+}

@@ -77,9 +77,10 @@ func (r *Runtime) sampleDeletes() (names []string) {
 	return names
 }
 
-// repeatDeletes goes on for as long as any delete succeeds.
+// repeatDeletes goes on for as long as any delete succeeds. It must look at ctx itself: after its end a delete
+// at the node in this process still succeeds, but stays pending because its recall fails.
 func (r *Runtime) repeatDeletes(ctx context.Context) {
-	for progress := true; progress; {
+	for progress := true; progress && (ctx.Err() == nil); {
 		progress = slices.ContainsFunc(r.readAll(ctx, r.sampleDeletes(), Leeway{}), func(op Op) bool { return op.Err == nil })
 	}
 }
