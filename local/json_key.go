@@ -1,12 +1,15 @@
 package local
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 )
 
 // JSON is made for values. It leaves some parts of a struct out without a word, and as the codec of
@@ -58,6 +61,37 @@ func checkJSONKey(t reflect.Type, seen map[reflect.Type]bool) error {
 
 		if err := checkJSONKey(f.Type, seen); err != nil {
 			return err
+		}
+	}
+
+	return checkJSONNames(t, map[string]bool{}, nil)
+}
+
+// checkJSONNames fails if two fields of a struct have one name in JSON, which then keeps one of them or neither.
+// The fields of an embedded struct count as those of the structs around it, which are given as outer.
+func checkJSONNames(t reflect.Type, taken map[string]bool, outer []reflect.Type) error {
+	if slices.Contains(outer, t) {
+		return fmt.Errorf("JSON would leave out the %v that is embedded in itself; give that field a name", t)
+	}
+
+	for f := range t.Fields() {
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name := cmp.Or(tag, f.Name)
+		inner := f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+
+		switch {
+		case f.Name == "_":
+		case f.Anonymous && (tag == "") && (inner.Kind() == reflect.Struct):
+			if err := checkJSONNames(inner, taken, append(outer, t)); err != nil {
+				return err
+			}
+		case taken[name]:
+			return fmt.Errorf("JSON would leave out one of two fields that it calls %s; rename that of %v", name, t)
+		default:
+			taken[name] = true
 		}
 	}
 

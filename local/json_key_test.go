@@ -32,6 +32,8 @@ func TestJSONIsRefusedForKeysThatItWouldConfuse(t *testing.T) {
 			Day    time.Time
 			Tenant string
 		}
+		user  struct{ ID int }
+		order struct{ ID int }
 	)
 
 	refusesJSONKeys[tenantDay](t, true)
@@ -42,6 +44,25 @@ func TestJSONIsRefusedForKeysThatItWouldConfuse(t *testing.T) {
 		Tenant string `json:"-"`
 	}](t, true)
 
+	// Of fields with one name JSON keeps the outermost, or none.
+	refusesJSONKeys[struct {
+		user
+		order
+	}](t, true)
+	refusesJSONKeys[struct {
+		user
+		ID string
+	}](t, true)
+	refusesJSONKeys[struct {
+		*user
+		Order int `json:"ID,omitempty"`
+	}](t, true)
+
+	refusesJSONKeys[struct {
+		user
+		order `json:"order"`
+	}](t, false)
+	refusesJSONKeys[struct{ Buyer, Seller user }](t, false)
 	refusesJSONKeys[named](t, false)
 	refusesJSONKeys[struct{ named }](t, false)
 	refusesJSONKeys[struct{ time.Time }](t, false)
