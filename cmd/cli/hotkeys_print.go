@@ -42,8 +42,8 @@ func hotTable(w io.Writer, hot controlapi.Hot) {
 }
 
 const whoFollows = "A level relieves only\n" +
-	"  - typed caches and groups in Go;\n" +
-	"  - plain reads in Go, if a rule or pin covers the key (`ringcache hotkeys pin KEY`);\n" +
+	"  - groups in Go, and programs that set client.Options.Near to NearHot (typed caches) or NearPlain;\n" +
+	"  - all reads in Go, if a rule or pin covers the key (`ringcache hotkeys pin KEY`);\n" +
 	"  - any client of a proxy that runs with --near-cache."
 
 func hotRows(w io.Writer, keys []controlapi.HotKey, when string) {

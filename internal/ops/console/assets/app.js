@@ -946,7 +946,7 @@ Ordinary clients read this key. What would help?
 The proxy's near cache. Your clients need no change but the address:
 Or the client's own cache (CLIENT TRACKING, as in redis-py, node-redis, Jedis, Lettuce and rueidis), which would leave about {0} reads/s.
 The client's own cache (CLIENT TRACKING) would not help: {0} writes/s would empty it at up to {1} connections.
-Most reads still reach the node. Typed caches in Go follow a level, plain reads in Go need a rule or pin, and other clients need a proxy with near-cache.
+Most reads still reach the node. Go programs need a rule, a pin or the option Near, and other clients need a proxy with near-cache.
 Price
 A read may be up to {0} old. Writers see their own writes.
 None
@@ -1592,7 +1592,7 @@ p99 取最慢节点的值。
 使用代理的近端缓存。客户端只需更改连接地址：
 或启用客户端自身的缓存（CLIENT TRACKING，redis-py、node-redis、Jedis、Lettuce 和 rueidis 均支持），届时每秒约剩 {0} 次读取。
 客户端自身的缓存（CLIENT TRACKING）帮助不大：每秒 {0} 次写入会使最多 {1} 个连接的缓存不断失效。
-大部分读仍到达节点。Go 的类型化缓存会遵循级别；Go 的普通读需要规则或固定；其他客户端需要启用 near-cache 的代理。
+大部分读仍到达节点。Go 程序需要规则、固定或 Near 选项；其他客户端需要启用 near-cache 的代理。
 代价
 读到的值最多滞后 {0}；写入方总能读到自己的写入。
 无
