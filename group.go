@@ -17,8 +17,8 @@ import (
 // client.Cache on the node instead: see client.Options.Node.
 //
 // Set, Invalidate and Clear return when every member has dropped the old value from its hot cache. That takes a
-// round trip, or up to HotTTL while a member is silent, joins or leaves. After nil, no Get returns the old
-// value, unless MaxStale or HotAge allows it.
+// round trip. While a member is silent, joins or leaves, it takes HotTTL, and at least 500 ms. After nil, no Get
+// returns the old value, unless MaxStale or HotAge allows it.
 type Group struct{ g *group.Group }
 
 // LoadFunc reads a value from its origin, or returns an error that wraps ErrNotFound. It
@@ -56,8 +56,8 @@ type GroupOptions struct {
 	// hang or slow each other down. To exempt single errors, see [KeyError].
 	NoBackoff bool
 	// HotTTL is how long this node answers from its hot cache, which has the keys of other
-	// nodes that it reads often. It is also the longest that a write waits for a silent
-	// member, so give all nodes the same. 500 ms by default; negative switches the hot cache off. With the default, a key that
+	// nodes that it reads often. A write waits as long for a silent member, or 500 ms if that is more, so
+	// give all nodes the same. 500 ms by default; negative switches the hot cache off. With the default, a key that
 	// its owner finds hot moves to the node's near cache, which usually hears of changes at once.
 	HotTTL time.Duration
 	// HotBytes bounds the hot cache and the values kept for MaxStale, beside Options.MaxMemory; 16 MiB by default.
