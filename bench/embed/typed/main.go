@@ -14,7 +14,9 @@ func main() { service.Main(open) }
 
 func open(c service.Config) service.Cache {
 	node, cache := ringnode.Open(c)
-	sdk, err := client.Open(context.Background(), client.Options{Node: node})
+
+	// A group and groupcache keep hot keys by themselves; a typed cache has to be told.
+	sdk, err := client.Open(context.Background(), client.Options{Node: node, Near: client.NearHot})
 	service.Must(err)
 	rows, err := client.NewCache(sdk, client.CacheOptions[string, []byte]{
 		Name: "row", TTL: time.Hour, HotAge: c.HotAge, Loader: client.LoaderFunc[string, []byte](c.Load),

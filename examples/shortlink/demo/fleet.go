@@ -37,6 +37,7 @@ func openFleet(ctx context.Context, db shortlink.Store, seeds []string, timeout 
 	for range instances {
 		c, err := client.Open(ctx, client.Options{
 			Seeds: seeds, Timeout: timeout, Dialer: f.network.dial, RefreshEvery: time.Second,
+			Near:  client.NearHot,                                             // a link that is a moment old does no harm
 			Hooks: []client.Hook{hook}, Logger: slog.New(slog.DiscardHandler), // failures are intended here
 		})
 		if err != nil {
