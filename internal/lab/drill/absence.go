@@ -33,12 +33,17 @@ func (r *run) rejoined(ctx context.Context, what string, begun time.Time) error 
 	return await(ctx, r.main.sys.settled)
 }
 
-// freeze stops a process. That is neither a split nor a crash and excuses no old value.
+// freeze stops a process. That is neither a split nor a crash, and excuses no old value after its end.
 func (r *run) freeze(ctx context.Context, n *node) error {
 	r.markAbsent(n)
-	if err := r.suspend(ctx, n, r.away); err != nil {
+
+	end := r.silent()
+	err := r.suspend(ctx, n, r.away)
+	end()
+	if err != nil {
 		return err
 	}
+
 	r.event("%s runs again", n.addr)
 	return r.rejoined(ctx, "freeze", time.Now())
 }

@@ -60,13 +60,11 @@ func (r *run) flap(ctx context.Context) error {
 	return r.blip(ctx, r.flapping)
 }
 
-// blip cuts a node off too briefly for the others to remove it. That excuses no old
-// value, except those that replicas return meanwhile.
+// blip cuts a node off too briefly for the others to remove it. That excuses no old value.
 func (r *run) blip(ctx context.Context, n *node) error {
 	r.flapping = n
 	d := 500*time.Millisecond + time.Duration(r.rnd.Int64N(int64(1500*time.Millisecond)))
 	r.fault("%s is cut off for %v", n.addr, d.Round(time.Millisecond))
-	defer r.silent()()
 	r.ring().net.isolate(n.front.index)
 	defer r.ring().net.heal()
 	return proc.Pause(ctx, d)

@@ -36,7 +36,7 @@ type run struct {
 	main, control *side // with Options.NoControl the control has no system and stays empty
 	rnd           *rand.Rand
 	flapping      *node    // the node that flap always takes
-	probes        []string // a key of every slot, stored first because a replica does not answer for absent keys
+	probes        []string // a key of every slot
 
 	mu     sync.Mutex
 	events []Event
@@ -257,7 +257,7 @@ func (r *run) unclean() (end func()) {
 	return func() { closed(r.main.now() + calmAfter) }
 }
 
-// silent says that a node does not answer; with replicas, reads go to copies then,
+// silent says that a node does not answer for so long that its replicas may take over,
 // which may lack its last changes. end allows for calls that began before.
 func (r *run) silent() (end func()) {
 	if r.o.Replicas == 0 {

@@ -151,7 +151,6 @@ func (r *run) pause(ctx context.Context, n *node) error {
 
 func (r *run) suspend(ctx context.Context, n *node, d time.Duration) error {
 	r.fault("%s is frozen for %v", n.addr, d.Round(time.Millisecond))
-	defer r.silent()()
 	resume, err := n.proc.Freeze()
 	if err != nil {
 		return err
