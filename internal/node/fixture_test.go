@@ -41,7 +41,6 @@ func (s *fakeSession) Tracks() bool                                   { return f
 func (*fakeSession) Plain() bool                                      { return true }
 func (*fakeSession) Restricted() bool                                 { return false }
 func (*fakeSession) Library() string                                  { return "" }
-func (*fakeSession) LibraryVersion() string                           { return "" }
 func (*fakeSession) InDoubt() bool                                    { return false }
 func (*fakeSession) LateRefusal() string                              { return "" }
 func (s *fakeSession) ReadOnly() bool                                 { return s.readOnly }

@@ -69,7 +69,6 @@ type Client interface {
 	RemoteAddr() net.Addr
 	Name() string
 	Library() string
-	LibraryVersion() string
 	Proto() int
 	ReadOnly() bool
 	ReplicaAge() int64

@@ -198,9 +198,6 @@ func (s *Session) Name() string { return s.profile.Load().name }
 // Library is the lib-name of CLIENT SETINFO. Any goroutine may call it.
 func (s *Session) Library() string { return s.profile.Load().libName }
 
-// LibraryVersion is the lib-ver of CLIENT SETINFO. Any goroutine may call it.
-func (s *Session) LibraryVersion() string { return s.profile.Load().libVersion }
-
 // Proto is the protocol version, 2 or 3. Any goroutine may call it.
 func (s *Session) Proto() int { return s.profile.Load().proto }
 
