@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ringcache/ringcache/cmd/cli/internal/config"
 )
@@ -16,9 +17,12 @@ import (
 // `ringcache health` reads them there. Nothing may have kept a part of os.Args before.
 func hideSecrets(root *cobra.Command) {
 	isRedisFlag := func(arg string) bool { return strings.HasPrefix(arg, "--"+directiveFlag+"=") }
-	asRedis := slices.ContainsFunc(commandLine(root, os.Args), isRedisFlag)
+	line := commandLine(root, os.Args)
+	secrets := secretsAmong(os.Args, slices.ContainsFunc(line, isRedisFlag))
 
-	secrets := secretsAmong(os.Args, asRedis)
+	if cmd, args, err := root.Find(line); (err == nil) && (cmd.Name() == "redis-cli") {
+		secrets = append(secrets, redisCLIPasswords(cmd, args)...)
+	}
 	if len(secrets) == 0 {
 		return
 	}
@@ -38,6 +42,21 @@ func hideSecrets(root *cobra.Command) {
 			copy(unsafe.Slice(first, len(secret)), strings.Repeat("x", len(secret)))
 		}
 	}
+}
+
+// redisCLIPasswords returns the substrings of args that are values of -a or --pass. Only the parser of flags can tell:
+// -a may follow other letters, as in -ca, and may also be a word of the command that is sent.
+func redisCLIPasswords(cmd *cobra.Command, args []string) (passwords []string) {
+	// This sets no flag. A faulty line is reported when the command runs.
+	_ = cmd.Flags().ParseAll(args, func(flag *pflag.Flag, value string) error {
+		if flag.Name == "pass" {
+			passwords = append(passwords, value)
+		}
+
+		return nil
+	})
+
+	return passwords
 }
 
 // argumentArea returns the addresses between which the kernel finds the command line, or zeros if it does not tell.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"fmt"
 	"os"
 	"slices"
@@ -39,6 +40,35 @@ func TestSecretsOfNodeAndProxyLeaveTheProcessListAlsoAfterARestartInPlace(t *tes
 		shown, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		if (err != nil) || strings.Contains(string(shown), "hunter") || !strings.Contains(string(shown), devAddr(base)) {
 			t.Errorf("the process list shows %q (%v), want the addresses and no secret", shown, err)
+		}
+	}
+}
+
+func TestRedisCLIHidesItsPasswordAndStillLogsIn(t *testing.T) {
+	addr := devAddr(freePorts(t, 1))
+	start(t, command(t, nil, "serve", "--addr", addr, "--max-memory", "16mb", "--password", "hunter1"))
+
+	for _, login := range []string{"-a hunter1", "-ahunter1", "-ca hunter1", "--pass hunter1", "--pass=hunter1"} {
+		cli := command(t, nil, strings.Fields("redis-cli -e -u redis://"+addr+" "+login+" subscribe -a channel")...)
+		cli.Stdout = nil
+		replies, err := cli.StdoutPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := cli.Start(); err != nil {
+			t.Fatal(err)
+		}
+
+		reply, _ := bufio.NewReader(replies).ReadString('\n')
+		shown, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", cli.Process.Pid))
+		_ = cli.Process.Kill()
+		_ = cli.Wait() // it says that it was killed
+
+		if reply != "subscribe\n" {
+			t.Errorf("%s: the reply is %q, want that of a user who has logged in", login, reply)
+		}
+		if (err != nil) || strings.Contains(string(shown), "hunter") || !strings.Contains(string(shown), "channel") {
+			t.Errorf("%s: the process list shows %q (%v), want the command and no password", login, shown, err)
 		}
 	}
 }
