@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
 // This file is the node's part of a restart in place. To the cluster that is SHUTDOWN SAVE, or SIGTERM if it
@@ -53,7 +54,7 @@ type Running struct {
 	Users   []string          // as lines of an ACL file
 	Secrets []string          // see peer.Secrets.Ring
 
-	NeedsLogin bool // clients must log in
+	Guard acl.Guard // against clients without a password
 }
 
 // inPlace is the state of RING RESTART.
@@ -172,7 +173,7 @@ func (p *inPlace) runningState() Running {
 	}
 
 	return Running{Alone: p.n.View().Len() == 1, Changed: changed, Users: p.n.front.Users().Lines(), Secrets: p.n.secrets.Ring(),
-		NeedsLogin: !p.n.admitsAnybody()}
+		Guard: p.n.guard()}
 }
 
 func (p *inPlace) beginRestart(user string, check *controlapi.RestartCheck, force bool) error {

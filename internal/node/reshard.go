@@ -90,7 +90,7 @@ func openTrialConns(ctx context.Context, o *Options, self topology.Member) (*pee
 		View:    func() *topology.View { return alone },
 		Speeds:  timing.NewPeers(),
 		Secrets: secrets,
-		Open:    users.Open,
+		Guard:   users.Guard,
 		Logger:  o.Logger,
 	})
 }

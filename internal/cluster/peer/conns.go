@@ -19,6 +19,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -65,8 +66,8 @@ type Options struct {
 
 	PlainDialer respclient.Dialer // Conn.Dialer without TLS; nil: that has none
 
-	Open    func() bool // this node's clients need no login; nil: seeds are not asked about theirs
-	Resumes bool        // it is a member that has restarted in place
+	Guard   func() acl.Guard // of this node; nil: seeds are not asked about theirs
+	Resumes bool             // it is a member that has restarted in place
 
 	Secrets  *Secrets                 // those of Link.Peer
 	Members  func() []membership.Peer // all that membership lists

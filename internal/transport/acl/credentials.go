@@ -52,6 +52,28 @@ func (u *Users) Open() bool {
 	return r.on && r.noPass
 }
 
+// Guard is how far a node keeps out a client that has no password. A greater one is stricter.
+type Guard int
+
+// The guards. A restart in place passes their numbers to the next binary.
+const (
+	Unguarded  Guard = iota // the client may do everything
+	Restricted              // it gets in, but the rules of "default" limit it
+	NeedsLogin
+)
+
+// Guard returns the one that follows from the user "default".
+func (u *Users) Guard() Guard {
+	switch {
+	case !u.Open():
+		return NeedsLogin
+	case !u.Default().Rules().Unrestricted:
+		return Restricted
+	}
+
+	return Unguarded
+}
+
 // Watch has changed notified after each change of a user.
 func (u *Users) Watch(changed await.Signal) {
 	u.mu.Lock()

@@ -17,6 +17,7 @@ import (
 	"github.com/ringcache/ringcache/cmd/cli/internal/config"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
 // CheckFlag makes `ringcache serve` call Answer and end. A release that cannot inherit sockets
@@ -42,7 +43,7 @@ type question struct {
 	FirstUsers string            `json:"first_users"`
 	Users      string            `json:"users"`
 	Secrets    []string          `json:"secrets"` // digests, the used one first; none if it is alone
-	NeedsLogin bool              `json:"needs_login"`
+	Guard      acl.Guard         `json:"guard"`
 }
 
 // verdict is the answer, on the standard output. A refusal is an exit code with a message instead.
@@ -113,7 +114,7 @@ func (p *Process) questionOf(c *config.Config, now node.Running) question {
 		Changed:    now.Changed,
 		FirstUsers: p.users,
 		Users:      digest(now.Users...),
-		NeedsLogin: now.NeedsLogin,
+		Guard:      now.Guard,
 	}
 	delete(q.Changed, "password") // the users show it
 

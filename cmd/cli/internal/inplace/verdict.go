@@ -106,8 +106,9 @@ func (q *question) checkSecrets(c *config.Config, users *acl.Users) error {
 			"put that into the configuration, if only under accepted-secrets")
 	case secrets.Configured() && !slices.Contains(q.Secrets, next[0]): // otherwise it adopts theirs
 		return errors.New("the members would not accept its new cluster-secret: first restart all of them with that under accepted-secrets")
-	case secrets.Configured() && q.NeedsLogin && users.Open():
-		return errors.New("it would have no password, and could not join members that have one: put the password into the configuration")
+	case secrets.Configured() && (users.Guard() < q.Guard):
+		return errors.New("it would have no password, or fewer limits for clients without one, and could not join the members: " +
+			"put their password, users or aclfile into the configuration")
 	}
 	return nil
 }
