@@ -448,7 +448,7 @@ func (p *detector) dialSucceeded(now time.Time, q *peer) {
 		q.nextDial = p.nextWatch(now, q)
 	}
 	if q.gone {
-		p.rejoin(now, q) // memberlist must learn that it lives
+		p.rejoin(now, q, true) // memberlist must learn that it lives
 	}
 }
 

@@ -182,6 +182,33 @@ func (m *Membership) exchange(ctx context.Context, gossip string) error {
 	return fmt.Errorf("its data port answers, but not its gossip at %s (%s): open that port for TCP and UDP, and map it to the same number", gossip, why)
 }
 
+// rejoinPeer carries out actRejoin.
+func (m *Membership) rejoinPeer(a action) {
+	if a.reached || m.mayReturn(a.member) {
+		m.rejoin(a.member.Gossip)
+	}
+}
+
+// mayReturn contacts the address of a lost peer as it would a seed. Another process may run there by now, and gossip
+// would take it in even if it has no password.
+func (m *Membership) mayReturn(lost topology.Member) bool {
+	ctx, cancel := context.WithTimeout(m.ctx, timing.Patience)
+	defer cancel()
+
+	_, _, err := m.contactSeed(ctx, lost.Addr())
+	if !errors.Is(err, errs.ErrAuth) {
+		return (err == nil) || errors.Is(err, ErrNoGossip)
+	}
+
+	// The very process that was lost stays welcome, also when snapshots no longer list it.
+	if m.o.Prober.Probe(ctx, lost) == nil {
+		return true
+	}
+
+	m.warnRefusals([]seedResult{{seed: lost.Addr(), err: err}})
+	return false
+}
+
 // rejoin exchanges state with one address twice. In the first exchange each side learns
 // that the other thinks it dead, and refutes that. The second carries the refutations.
 func (m *Membership) rejoin(gossip string) {

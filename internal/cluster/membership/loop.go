@@ -93,6 +93,7 @@ type action struct {
 	text    string
 	dead    bool          // of actDial: the peer is, so others may vouch for it
 	patient *atomic.Int32 // of actDial: see peer
+	reached bool          // of actRejoin: a dial has just found this very process
 }
 
 // delegate receives memberlist's callbacks. Most of them run under its locks,
@@ -103,7 +104,15 @@ type delegate struct {
 	self string // own name
 	in   *inbox
 	meta atomic.Pointer[[]byte] // own metadata, replaced as a whole
+
+	// Until a first join, in either direction, all gossip that arrives is meant for an earlier process at this address.
+	// Taking part in it would make this node a member that nobody has contacted, and so nobody has checked.
+	met    atomic.Bool
+	hangUp func() // closes the streams that are open
 }
+
+// errNotMet refuses gossip before the first join.
+var errNotMet = errors.New("this node has not joined anybody yet")
 
 // NodeMeta implements memberlist.Delegate.
 func (d *delegate) NodeMeta(int) []byte { return *d.meta.Load() }
@@ -115,16 +124,32 @@ func (d *delegate) NotifyMsg(b []byte) {
 	}
 }
 
-// GetBroadcasts, LocalState and MergeRemoteState implement
+// LocalState implements memberlist.Delegate. It precedes the sending of this node's entry in each exchange, and is the
+// only callback that tells a join from a periodic exchange in time. It cannot refuse one but by hanging up.
+func (d *delegate) LocalState(join bool) []byte {
+	if join {
+		d.met.Store(true)
+	}
+	if !d.met.Load() {
+		d.hangUp()
+	}
+
+	return nil
+}
+
+// GetBroadcasts and MergeRemoteState implement
 // memberlist.Delegate: everything to know is in the metadata.
 func (d *delegate) GetBroadcasts(int, int) [][]byte { return nil }
-func (d *delegate) LocalState(bool) []byte          { return nil }
 func (d *delegate) MergeRemoteState([]byte, bool)   {}
 func (d *delegate) AckPayload() []byte              { return nil }
 func (d *delegate) NotifyJoin(n *memberlist.Node)   { d.news(evJoin, n) }
 func (d *delegate) NotifyUpdate(n *memberlist.Node) { d.news(evUpdate, n) }
 func (d *delegate) NotifyLeave(n *memberlist.Node)  { d.news(evLeave, n) }
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
+	if (n.Name != d.self) && !d.met.Load() {
+		return errNotMet
+	}
+
 	// Refusing here keeps a node whose entry nobody can read out of gossip.
 	_, err := decodeMeta(n.Name, n.Address(), n.Meta)
 	return err
@@ -239,7 +264,7 @@ func (m *Membership) do(actions []action) {
 		case actPing:
 			m.wg.Go(func() { m.ping(a.name, a.member.Gossip) }) // ends before the next dial does
 		case actRejoin:
-			m.background(m.rejoins, func() { m.rejoin(a.member.Gossip) })
+			m.background(m.rejoins, func() { m.rejoinPeer(a) })
 		case actSeeds:
 			m.background(m.rejoins, m.rejoinSeeds)
 		case actPublish:

@@ -116,7 +116,7 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 		rejoins:  make(chan struct{}, maxRejoins),
 		hints:    make(chan struct{}, maxDials),
 	}
-	m.d = &delegate{self: nodeName(o.Self.ID, o.Self.Boot), in: m.in}
+	m.d = &delegate{self: nodeName(o.Self.ID, o.Self.Boot), in: m.in, hangUp: t.hangUp}
 	if err := m.setSelf(o.Self); err != nil {
 		return nil, err
 	}

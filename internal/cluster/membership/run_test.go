@@ -188,6 +188,7 @@ func TestStrangersStayOut(t *testing.T) {
 
 func TestUnreadableEntriesAreRefused(t *testing.T) {
 	d := &delegate{self: "self", in: newInbox()}
+	d.met.Store(true)
 	m := topology.Member{ID: idOf(1), Weight: 1, Host: "h", Port: 1}
 	n := &memberlist.Node{Name: nodeName(m.ID, 1), Addr: net.IPv4(10, 0, 0, 1), Port: 1, Meta: appendMeta(nil, &m, "")}
 	if err := d.NotifyAlive(n); err != nil {
@@ -233,5 +234,27 @@ func TestTold(t *testing.T) {
 		if err != tc.want {
 			t.Errorf("%+v: %v", tc, err)
 		}
+	}
+}
+
+func TestAPeriodicExchangeIsAnsweredOnlyAfterAJoin(t *testing.T) {
+	streams := &transport{dials: t.Context()}
+	d := &delegate{self: "self", in: newInbox(), hangUp: streams.hangUp}
+
+	answers := func(join bool) bool {
+		conn, caller := net.Pipe()
+		defer caller.Close()
+		defer streams.track(conn).Close()
+
+		d.LocalState(join)
+
+		return conn.SetDeadline(time.Time{}) == nil // it fails once the pipe is closed
+	}
+
+	if answers(false) {
+		t.Error("an exchange that is meant for an earlier process is answered")
+	}
+	if !answers(true) || !answers(false) {
+		t.Error("a join, or an exchange after it, is not answered")
 	}
 }

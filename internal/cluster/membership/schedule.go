@@ -128,17 +128,17 @@ func (p *detector) heal(now time.Time) {
 	case p.seeds && (len(lost) == 0 || p.rejoinTurn%3 == 0) && (!calm || p.rejoinTurn%seedsEvery == 0):
 		p.act(action{kind: actSeeds})
 	case len(lost) > 0:
-		p.rejoin(now, lost[p.rng.IntN(len(lost))])
+		p.rejoin(now, lost[p.rng.IntN(len(lost))], false)
 	}
 }
 
-func (p *detector) rejoin(now time.Time, q *peer) {
+func (p *detector) rejoin(now time.Time, q *peer, reached bool) {
 	// All members do this for the same peer, which may be slow already.
 	if p.leaving || now.Sub(q.rejoinAt) < max(2*time.Second, min(time.Duration(p.members)*timing.PerMember, silenceLimit)) {
 		return
 	}
 	q.rejoinAt = now
-	p.actOn(q, actRejoin, "")
+	p.act(action{kind: actRejoin, name: q.name, member: q.member, reached: reached})
 }
 
 // rejoinGap is the time until the next call of heal. It is short while this node is alone,

@@ -30,6 +30,8 @@ type transport struct {
 	called  await.Signal            // a packet or a stream has come
 	relays  sync.WaitGroup          // relayStreams and relayPackets
 
+	tracked sync.Map // the open streams, as keys
+
 	sent, received atomic.Uint64 // packets and streams
 	deaf           atomic.Bool   // what comes in is dropped, see lockedOut
 	closed         atomic.Bool
@@ -182,7 +184,20 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 
 // track has Shutdown close a connection.
 func (t *transport) track(conn net.Conn) net.Conn {
-	return &stream{conn, context.AfterFunc(t.dials, func() { _ = conn.Close() })}
+	t.tracked.Store(conn, nil)
+	stop := context.AfterFunc(t.dials, func() { _ = conn.Close() })
+
+	return &stream{conn, func() {
+		stop()
+		t.tracked.Delete(conn)
+	}}
+}
+
+// hangUp closes the streams that are open. A join that this hits is tried again.
+func (t *transport) hangUp() {
+	for conn := range t.tracked.Range {
+		_ = conn.(net.Conn).Close()
+	}
 }
 
 // Shutdown implements memberlist.Transport. A second call does nothing.
@@ -200,7 +215,7 @@ func (t *transport) Shutdown() error {
 // stream is a connection that the transport knows until it is closed.
 type stream struct {
 	net.Conn
-	forget func() bool
+	forget func()
 }
 
 // Close implements net.Conn.

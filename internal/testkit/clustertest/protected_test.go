@@ -141,3 +141,79 @@ func TestMembersDoNotTakeInASeedThatHasStartedAloneWithoutThePassword(t *testing
 		})
 	}
 }
+
+// startAlone starts a node that has no seeds.
+func (l *locked) startAlone(name, password string) *node.Node {
+	n := l.Open(name, func(o *node.Options) {
+		o.ClusterSecret = oldSecret
+		o.Password = password
+	}).Node
+	if err := n.Start(l.t.Context()); err != nil {
+		l.t.Fatal(err)
+	}
+
+	return n
+}
+
+func TestACrashedMemberWithoutSeedsIsTakenBackUnlessItHasLostThePassword(t *testing.T) {
+	for _, c := range []struct {
+		before, after string
+		members       int
+	}{
+		{"the password", "", 2},
+		{"the password", "the password", 3},
+		{"", "the password", 3},
+	} {
+		for _, down := range []time.Duration{0, 20 * time.Second} {
+			simulate(t, func(t *testing.T, s *Sim) {
+				l := lock(t, s, nodeKeys{secret: oldSecret, password: c.before})
+
+				l.Kill("b")
+				pass(down)
+				l.startAlone("b", c.after)
+				pass(40 * time.Second)
+
+				if view := l.Get("a").Node.View(); view.Len() != c.members {
+					t.Errorf("%+v, down for %v: the members are %s", c, down, members(view))
+				}
+			})
+		}
+	}
+}
+
+func TestGossipForACrashedMemberDoesNotBringInItsSuccessor(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		l := lock(t, s, nodeKeys{secret: oldSecret, password: "the password"})
+
+		l.Kill("b")
+		successor := l.startAlone("b", "")
+
+		// The news of another member goes to the address of the crashed one too.
+		l.Change = func(o *node.Options) {
+			o.ClusterSecret = oldSecret
+			o.Password = "the password"
+		}
+		l.Add("d", "a")
+		pass(30 * time.Second)
+
+		if view := successor.View(); view.Len() != 1 {
+			t.Errorf("the node without a password has the members %s", members(view))
+		}
+	})
+}
+
+func TestANodeJoinsOnlyIfItsDefaultUserIsGuardedAsWell(t *testing.T) {
+	open := nodeKeys{secret: oldSecret}
+	restricted := nodeKeys{secret: oldSecret, users: []string{"default on nopass -@all +ping", "app on >pw ~* +@all"}}
+
+	simulate(t, func(t *testing.T, s *Sim) {
+		l := lock(t, s, open)
+
+		l.roll(restricted)
+		l.refuses(open)
+		l.restart("a", restricted)
+
+		l.roll(nodeKeys{secret: oldSecret, password: "the password"})
+		l.refuses(nodeKeys{secret: oldSecret, users: []string{"default on nopass ~* &* +@all -flushall"}})
+	})
+}
