@@ -92,13 +92,12 @@ func TestCutOffNodeEmptiedTheCluster(t *testing.T) {
 	}
 }
 
-// TestLockGotSecondHolder: the previous owner of a slot is silent. A read goes on without its
-// key, a command that decides by absence waits, and is refused rather than guessing.
+// TestLockGotSecondHolder: the previous owner of a slot is silent. A command waits for its
+// key, and is refused rather than guessing.
 func TestLockGotSecondHolder(t *testing.T) {
 	inMove(t, set(), func(t *testing.T, m *move) {
 		m.Net.Block("a", "b", true)
-		wantText(t, m.Do("b", "GET", m.key), "")
-		for _, cmd := range [][]string{{"SET", m.key, "second", "NX"}, {"INCR", m.key}, {"APPEND", m.key, "x"}, {"GETDEL", m.key},
+		for _, cmd := range [][]string{{"GET", m.key}, {"SET", m.key, "second", "NX"}, {"INCR", m.key}, {"APPEND", m.key, "x"}, {"GETDEL", m.key},
 			{"EXPIRE", m.key, "1"}, {"MSETNX", m.key, "x"}, {"WATCH", m.key}} {
 			if v := m.Do("b", cmd...); !strings.HasPrefix(v.Text(), "TRYAGAIN") {
 				t.Errorf("%s: %q", cmd[0], v.Text())

@@ -61,9 +61,6 @@ func recordRelease(t *testing.T, revision string) {
 
 	r.archive(t, "node", func(dir string) { recordStored(t, r, dir) })
 	recordClusters(t, r)
-	if commit == latest(t) {
-		return
-	}
 
 	r.write(t, "name.txt", strings.TrimSpace(readText(t, r.source, "VERSION"))+" "+commit+"\n")
 	recordAPI(t, r)

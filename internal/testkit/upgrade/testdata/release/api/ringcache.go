@@ -1,4 +1,4 @@
-// The names that commit c2afae3 released, each with its exact type.
+// The names that commit c2afae37 released, each with its exact type.
 //
 // Module: .
 package api
