@@ -262,14 +262,13 @@ func TestSlowImportAfterAStartOfAllIsNoMiss(t *testing.T) {
 		c.startApart(0, "a", "b", "c")
 		c.rest()
 
-		// Without after-crash keep, a read waits only 10 ms for a key that is on its way.
 		c.Net.Delay("a", "b", 100*time.Millisecond)
 		c.Get("b").Node.Transfer().SetPaused(true)
 		end := c.visit("sess:%d", "b")
 		c.want("a", "RING WEIGHT "+c.ID("b").String()+" 5", "OK")
 		pass(8 * time.Second)
 
-		if seen := end(); seen["nil"] > 0 || seen[refused] == 0 {
+		if seen := end(); seen["nil"] > 0 || seen[refused] > 0 || seen["v"] == 0 {
 			c.t.Errorf("the visits got %v", seen)
 		}
 	})

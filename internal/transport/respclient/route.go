@@ -273,6 +273,14 @@ func (r *Router) afterDial(o *op, res *Result) bool {
 	if o.await == nil && o.slot >= 0 && r.Table().Addr(uint16(o.slot)) == res.Addr {
 		return false // nothing new to try: the table is fresh and names this node
 	}
+
+	// A closed port costs nobody anything, and after a failover all calls that waited for the new table need this attempt.
+	if (kindOf(res.Err) == kindRefused) && !o.retried && !r.o.NoRetry {
+		o.retried = true
+		r.stats.retries.Add(1)
+		return true
+	}
+
 	return r.takeRetry(o)
 }
 

@@ -1,4 +1,7 @@
 page docs/operate/security.md
+# Other scripts run go build, which touches the shared binary. A restart in place refuses one that changes under it.
+install -D bin/ringcache installed/ringcache
+PATH=$PWD/installed:$PATH
 fails() { ! "$@"; }
 
 # Every connection to a node or to the proxy comes from 10.0.0.4, as if from another machine.
