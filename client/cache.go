@@ -122,9 +122,9 @@ func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (V, error) {
 	return r.Value, r.Err
 }
 
-// beforeUpdate deletes a key that has no value, if there is a standby. A cluster link would
-// otherwise take the update for a fill, and leave the other cluster's old value alone. Without a
-// Loader, Set is how a cache is filled.
+// beforeUpdate deletes a key that has no value, if there is a standby. A cluster link can
+// otherwise take the update for the refill of a value that it has just removed, and leave the other
+// cluster's old value alone. Without a Loader, Set is how a cache is filled.
 func (c *Cache[K, V]) beforeUpdate(ctx context.Context, keys ...K) error {
 	if c.client.standby == nil || c.core.Load == nil {
 		return nil

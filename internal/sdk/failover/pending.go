@@ -171,8 +171,8 @@ func (s *Switch) settleAll(ctx context.Context) {
 	}
 }
 
-// compare precedes a part's return. A SET of a key that the standby lacked looks like a fill, and
-// leaves the primary's old value alone. So each key that was stored at the standby is to be deleted
+// compare precedes a part's return. A SET of a key that the standby lacked can pass for a refill, and
+// leave the primary's old value alone. So each key that was stored at the standby is to be deleted
 // at the primary, if that has neither that value nor the standby's present one.
 func (s *Switch) compare(ctx context.Context, part int) {
 	j, stored := s.journals[part], []pendingDelete(nil)
