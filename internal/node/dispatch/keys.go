@@ -3,6 +3,7 @@ package dispatch
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/glob"
-	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -31,18 +31,11 @@ const (
 	comingOverhead = 48
 )
 
-// asksForSlots reports whether a request is SCAN 0 SLOTSONLY.
-func asksForSlots(r *request) bool {
-	return r.cmd.ID == command.Scan && len(r.args) == 3 && bytes.EqualFold(r.args[2], []byte("SLOTSONLY"))
-}
-
-// writeServedSlots answers that with a bitmap.
+// writeServedSlots answers SCAN 0 SLOTSONLY with a bitmap.
 func (d *Dispatcher) writeServedSlots(w *resp.Writer) {
 	var served [ring.Slots / 8]byte
-	for slot := range uint16(ring.Slots) {
-		if d.eng.Serving(slot) {
-			served[slot/8] |= 1 << (slot % 8)
-		}
+	for i, slots := range d.eng.ServedSlots() {
+		binary.LittleEndian.PutUint64(served[8*i:], slots)
 	}
 
 	w.Bulk(served[:])

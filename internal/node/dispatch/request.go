@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
 // This file takes a request to the lock of its slot. guards.go goes on from there.
@@ -105,7 +106,7 @@ func (d *Dispatcher) route(r *request) (done bool) {
 		r.w.Error(errCrossSlot)
 	case keys == exec.NoKeys && r.cmd.ID == command.Scan && wantsSlots(r.args):
 		d.scanForProxy(r)
-	case asksForSlots(r):
+	case acl.AsksForSlots(r.cmd, r.args):
 		d.writeServedSlots(r.w)
 	case r.cmd.ID == command.Scan && d.scansImports(r):
 		d.scanWhileImporting(r)

@@ -51,6 +51,22 @@ func TestADenialOfARedisCommandCoversOursUnlessARuleNamesThem(t *testing.T) {
 	}
 }
 
+func TestWhoeverMayListOrCountKeysMayAskForSlotsButNotScan(t *testing.T) {
+	for rules, want := range map[string]bool{"+keys": true, "+dbsize": true, "+@all -scan": true, "+@all -scan -keys -dbsize": false} {
+		user := rulesOf(t, "~* "+rules)
+
+		if got := user.Check(lookup(t, "scan 0 slotsonly")).Reason == Allowed; got != want {
+			t.Errorf("%q may ask for slots: %v, want %v", rules, got, want)
+		}
+
+		for _, line := range []string{"scan 0", "scan 0 withslots", "scan 0 match slotsonly", "scan 0 slotsonly withslots"} {
+			if user.Check(lookup(t, line)).Reason == Allowed {
+				t.Errorf("%q allows %q", rules, line)
+			}
+		}
+	}
+}
+
 func TestNamingOneOfOurCommandsOutlastsALaterDenial(t *testing.T) {
 	users := New()
 	if err := users.Set("x", strings.Fields("~* &* +@all +delprefix")); err != nil {

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
@@ -198,6 +199,9 @@ func (s *selector) runs(cmd *command.Command, args [][]byte) bool {
 	if (s.commands.has(cmd.ID) && !s.doesWhatIsDenied(cmd.ID, args)) || cmd.Flags.Has(command.NoAuth) {
 		return true
 	}
+	if AsksForSlots(cmd, args) && (s.commands.has(command.Keys) || s.commands.has(command.DBSize)) {
+		return true
+	}
 	if len(args) > 1 {
 		for _, first := range s.first[cmd.ID] {
 			if len(first) == len(args[1]) && strings.EqualFold(first, string(args[1])) {
@@ -206,6 +210,12 @@ func (s *selector) runs(cmd *command.Command, args [][]byte) bool {
 		}
 	}
 	return false
+}
+
+// AsksForSlots tells whether a command is SCAN 0 SLOTSONLY. Its reply names no key. A proxy needs it to know that the
+// nodes' replies to KEYS or DBSIZE cover every slot, so the right to either of them allows it.
+func AsksForSlots(cmd *command.Command, args [][]byte) bool {
+	return (cmd.ID == command.Scan) && (len(args) == 3) && bytes.EqualFold(args[2], []byte("SLOTSONLY"))
 }
 
 // doesWhatIsDenied tells whether one of ring-cache's own commands would get around the denial of one of Redis's. With
