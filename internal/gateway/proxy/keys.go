@@ -12,31 +12,35 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-// A node's KEYS has all keys of the slots that it serves. But a slot that changes hands meanwhile may be in no node's
-// reply. So the proxy asks before and after which slots each serves, and repeats KEYS until every slot had a steady owner once.
+// A node's KEYS and DBSIZE cover all keys of the slots that it serves. But a slot that changes hands meanwhile may be in no node's
+// reply, or in two. So the proxy asks before and after which slots each serves, and repeats KEYS until every slot had a steady
+// owner once. A number does not show which keys it counts, so DBSIZE is repeated until every slot had one in the same round.
 
 // relistFor is for how long it does so, as a multiple of Proxy.nodeWait.
 const relistFor = 10
 
 const errKeysMove = "TRYAGAIN keys are moving between nodes, and cannot all be listed yet; repeat the command"
 
-// listing is the rounds of one KEYS.
+// listing is all rounds of one KEYS, or one round of a DBSIZE.
 type listing struct {
-	keys    []resp.Value
-	most    int64                // of the replies to DBSIZE
-	covered [ring.Slots / 8]byte // the slots whose keys are all among them
+	keys     []resp.Value
+	count    int64                // the sum of the replies to DBSIZE
+	covered  [ring.Slots / 8]byte // the slots whose keys are all among them
+	overlaps bool                 // a slot is in more than one reply
 }
 
 // add takes a node's reply, and its bitmaps of slots.
 func (l *listing) add(reply, before, after resp.Value) {
 	l.keys = append(l.keys, reply.Elems...)
-	l.most = max(l.most, reply.Int)
+	l.count += reply.Int
 	if isError(before) || isError(after) {
 		return
 	}
 
 	for i := range min(len(before.Str), len(after.Str), len(l.covered)) {
-		l.covered[i] |= before.Str[i] & after.Str[i]
+		steady := before.Str[i] & after.Str[i]
+		l.overlaps = l.overlaps || ((l.covered[i] & steady) != 0)
+		l.covered[i] |= steady
 	}
 }
 
@@ -50,20 +54,31 @@ func (l *listing) dropRepeated() {
 	l.keys = slices.CompactFunc(l.keys, func(a, b resp.Value) bool { return bytes.Equal(a.Str, b.Str) })
 }
 
-// keys is KEYS over ring-cache, and DBSIZE over an unsharded cluster.
+// keys is KEYS and DBSIZE over ring-cache.
 func (u *upstream) keys(ctx context.Context, j *job) resp.Value {
+	// The time of KEYS grows with the keys, so each of its steps has a timeout of its own. All steps of DBSIZE share one.
+	counts := j.Spec.ID == command.DBSize
+	whole := u.p.ctx
+	if counts {
+		whole = ctx
+	}
+
 	var all listing
-	failure, done := u.listKeys(ctx, j, &all)
+	failure, done := u.listKeys(ctx, whole, j, &all)
 	began := time.Now()
 
 	for !done {
-		if time.Since(began) > relistFor*u.p.nodeWait || !await.Sleep(u.p.ctx, scanPause+time.Since(began)/4) {
+		if (time.Since(began) > relistFor*u.p.nodeWait) || !await.Sleep(whole, scanPause+time.Since(began)/4) {
 			return errorValue(errKeysMove)
 		}
 
-		again, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout)
+		if counts {
+			all = listing{}
+		}
+
+		again, cancel := context.WithTimeout(whole, u.p.o.Timeout)
 		_ = u.refresh(again, 0) // the old table may do
-		failure, done = u.listKeys(again, j, &all)
+		failure, done = u.listKeys(again, whole, j, &all)
 		cancel()
 		all.dropRepeated()
 	}
@@ -71,21 +86,17 @@ func (u *upstream) keys(ctx context.Context, j *job) resp.Value {
 	if isError(failure) {
 		return failure
 	}
-	if j.Spec.ID == command.DBSize {
-		return resp.Value{Kind: resp.Integer, Int: all.most}
+	if counts {
+		return resp.Value{Kind: resp.Integer, Int: all.count}
 	}
 
 	return resp.Value{Kind: resp.Array, Elems: all.keys}
 }
 
-// listKeys makes one round.
-func (u *upstream) listKeys(ctx context.Context, j *job, all *listing) (failure resp.Value, done bool) {
-	servedBy := func(ctx context.Context, nodes []string) []resp.Value {
-		return u.ask(ctx, j.r.account, nodes, []byte("SCAN"), []byte("0"), []byte("SLOTSONLY"))
-	}
-
+// listKeys makes one round. ctx is the time for its first steps, and whole is that of the command.
+func (u *upstream) listKeys(ctx, whole context.Context, j *job, all *listing) (failure resp.Value, done bool) {
 	asked := u.nodes()
-	before := servedBy(ctx, asked)
+	before := u.servedSlots(ctx, j.r.account, asked)
 	deadline, _ := ctx.Deadline()
 	if silent := slices.IndexFunc(before, isUnavailable); silent >= 0 && time.Until(deadline) < u.p.nodeWait/2 {
 		return before[silent], true // too little time is left for another node to take its place
@@ -97,10 +108,10 @@ func (u *upstream) listKeys(ctx context.Context, j *job, all *listing) (failure 
 		return replies[i], true
 	}
 
-	ctx, cancel := context.WithTimeout(u.p.ctx, u.p.o.Timeout) // KEYS may have outlasted the other
+	ctx, cancel := context.WithTimeout(whole, u.p.o.Timeout) // KEYS may have outlasted the other
 	defer cancel()
 
-	after := servedBy(ctx, nodes)
+	after := u.servedSlots(ctx, j.r.account, nodes)
 	for i, reply := range replies {
 		var was resp.Value
 		if at := slices.Index(asked, nodes[i]); at >= 0 && !isError(reply) {
@@ -109,10 +120,45 @@ func (u *upstream) listKeys(ctx context.Context, j *job, all *listing) (failure 
 		all.add(reply, was, after[i])
 	}
 
-	// A node of an earlier release does not tell, and neither does any to a user who may not SCAN.
+	// Repeated names can be dropped, but not what was counted twice.
+	doubled := all.overlaps && (j.Spec.ID == command.DBSize)
+
+	return failure, all.isComplete() && !doubled
+}
+
+// servedSlots returns for each node a bitmap of the slots that it serves, or an error.
+//
+// A node of 0.3.0 refuses the question to a user who may not SCAN. A new slot table then stands in for its answer. That
+// shows a slot that has moved, but not the moment of a handover in which nobody serves it.
+func (u *upstream) servedSlots(ctx context.Context, as *account, nodes []string) []resp.Value {
 	refuses := func(v resp.Value) bool {
 		return isError(v) && slices.Contains([]string{"ERR", "NOPERM"}, resp.ReplyError(v.Str).Code())
 	}
 
-	return failure, all.isComplete() || (slices.ContainsFunc(after, refuses) && !slices.ContainsFunc(replies, isError))
+	served := u.ask(ctx, as, nodes, []byte("SCAN"), []byte("0"), []byte("SLOTSONLY"))
+	if !slices.ContainsFunc(served, refuses) || (u.refresh(ctx, 0) != nil) {
+		return served
+	}
+
+	for i, addr := range nodes {
+		if refuses(served[i]) {
+			served[i] = resp.Value{Str: u.slotsInTable(addr)}
+		}
+	}
+
+	return served
+}
+
+// slotsInTable returns a bitmap of the slots that the table gives a node.
+func (u *upstream) slotsInTable(addr string) []byte {
+	table := u.router.Table()
+	owned := make([]byte, ring.Slots/8)
+
+	for slot := range uint16(ring.Slots) {
+		if table.Addr(slot) == addr {
+			owned[slot/8] |= 1 << (slot % 8)
+		}
+	}
+
+	return owned
 }

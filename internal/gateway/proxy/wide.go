@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -79,8 +78,7 @@ func isError(v resp.Value) bool { return v.Kind == resp.Error }
 
 // everywhere executes a command on all nodes, and combines the replies as its tips say.
 func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
-	countsOneSlot := (j.Spec.ID == command.DBSize) && (u.sharding() == ring.Unsharded) // which is all or nothing
-	if (j.Spec.ID == command.Keys && u.shape.Load().native) || countsOneSlot {
+	if ((j.Spec.ID == command.Keys) || (j.Spec.ID == command.DBSize)) && u.shape.Load().native {
 		return u.keys(ctx, j)
 	}
 
