@@ -22,6 +22,18 @@ func (d digest) String() string { return hex.EncodeToString(d[:]) }
 // sendsScript reports whether the first argument is the source of a script.
 func (c *Command) sendsScript() bool { return c.Spec.ID == command.Eval || c.Spec.ID == command.EvalRO }
 
+// source returns the script that a command runs or loads.
+func (c *Command) source() (_ []byte, ok bool) {
+	switch {
+	case c.sendsScript():
+		return c.Args[1], true
+	case c.Spec.ID == command.ScriptLoad:
+		return c.Args[2], true
+	}
+
+	return nil, false
+}
+
 // callsScript returns the digest that EVALSHA names.
 func (c *Command) callsScript() (d digest, ok bool) {
 	if (c.Spec.ID != command.EvalSHA && c.Spec.ID != command.EvalSHARO) || len(c.Args[1]) != hex.EncodedLen(len(d)) {
@@ -70,13 +82,8 @@ func (c *client) noteSources(u *upstream, cmd *Command) {
 		c.noteSources(u, &cmd.Queued[i])
 	}
 
-	var source []byte
-	switch {
-	case cmd.sendsScript():
-		source = cmd.Args[1]
-	case cmd.Spec.ID == command.ScriptLoad: // in a transaction
-		source = cmd.Args[2]
-	default:
+	source, has := cmd.source()
+	if !has {
 		return
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 )
 
 func TestMessageDoesNotOvertakeAnEarlierWrite(t *testing.T) {
@@ -40,6 +41,91 @@ func TestMessageDoesNotOvertakeAnEarlierWrite(t *testing.T) {
 				s.dial(beside.Addr()).want(keys.Replace("GET $far"), "new")
 			})
 		})
+	}
+}
+
+func TestScriptCalledByItsDigestDoesNotPublishBeforeAnEarlierWrite(t *testing.T) {
+	const source = "return(redis.call('publish',KEYS[1],'m'))"
+
+	for name, c := range map[string]struct{ shows, calls string }{
+		"loaded":                  {"SCRIPT LOAD $source", "EVALSHA $digest 1 $near"},
+		"sent by EVAL":            {"EVAL $source 1 $near", "EVALSHA $digest 1 $near"},
+		"loaded in a transaction": {"MULTI; SCRIPT LOAD $source; EXEC", "EVALSHA $digest 1 $near"},
+		"sent after WATCH":        {"WATCH $near; MULTI; EVAL $source 1 $near; EXEC", "EVALSHA $digest 1 $near"},
+		"called in a transaction": {"SCRIPT LOAD $source", "MULTI; EVALSHA $digest 1 $near; EXEC"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, nil, func(t *testing.T, s *site) {
+				p := s.proxy("publishing", Options{})
+				near, others := publishingNode(p)
+				words := strings.NewReplacer("$near", keyAt(p, near), "$far", keyAt(p, others[0]),
+					"$source", source, "$digest", digestOf([]byte(source)).String())
+				s.dial(p.Addr()).do(words.Replace(c.shows))
+				s.Net.Distance("publishing", others[0], 100*time.Millisecond)
+
+				beside := s.proxy("listening", Options{})
+				subscriber := s.dial(beside.Addr())
+				subscriber.do(words.Replace("SUBSCRIBE $near"))
+
+				s.dial(p.Addr()).send(words.Replace("SET $far new; " + c.calls))
+				subscriber.expect(1, "...message...")
+				s.dial(beside.Addr()).want(words.Replace("GET $far"), "new")
+			})
+		})
+	}
+}
+
+func TestDigestsStayPipelinedUnlessTheyPublish(t *testing.T) {
+	const distance = 20 * time.Millisecond
+	const source = "return(redis.call('incr',KEYS[1]))"
+
+	withSite(t, nil, func(t *testing.T, s *site) {
+		loading := s.dial(s.proxy("proxy", Options{}).Addr())
+		loading.do("SCRIPT LOAD " + source + "; SCRIPT LOAD return(redis.call('publish',KEYS[1],'m'))")
+		unaware := s.dial(s.proxy("proxy", Options{}).Addr())
+
+		for _, name := range []string{"a", "b", "c"} {
+			s.Net.Distance("proxy", name, distance)
+		}
+
+		calls := numbered("EVALSHA "+digestOf([]byte(source)).String()+" 1 k%d;", 30)
+		for _, c := range []*conn{loading, unaware} {
+			c.do(calls) // opens the connections
+
+			began := time.Now()
+			replies := c.do(calls)
+			if took := time.Since(began); (took > 3*distance) || strings.Contains(replies, "-") {
+				t.Errorf("30 scripts took %v, want one round trip: %s", took, replies)
+			}
+		}
+	})
+}
+
+func TestRecordOfPublishingScriptsForgetsNoneAndAllocatesNothing(t *testing.T) {
+	var record publishingScripts
+	load := func(source string) *Command {
+		return &Command{Spec: command.ByID(command.ScriptLoad), Args: [][]byte{nil, nil, []byte(source)}}
+	}
+	call := func(source string) *Command {
+		return &Command{Spec: command.ByID(command.EvalSHA), Args: [][]byte{nil, []byte(digestOf([]byte(source)).String())}}
+	}
+
+	first := load("publish")
+	record.note(first)
+	for i := range 10_000 {
+		record.note(load(fmt.Sprint("publish ", i)))
+	}
+
+	publishing := call("publish")
+	silent := call("incr")
+	allocations := testing.AllocsPerRun(100, func() {
+		record.note(first)
+		if !record.runBy(publishing) || record.runBy(silent) {
+			t.Fatal("the record does not tell the script that publishes from the other")
+		}
+	})
+	if allocations > 0 {
+		t.Errorf("%v allocations, want none", allocations)
 	}
 }
 

@@ -94,11 +94,12 @@ func (c *client) runPlan(jobs []job) int {
 	as, proto := jobs[0].r.account, jobs[0].r.proto
 	var batch []Command
 	stores := false
-	for _, j := range jobs[:min(len(jobs), maxBatch)] {
+	for i := range min(len(jobs), maxBatch) {
+		j := &jobs[i]
 		if j.r == nil || j.kind == local || j.r.account != as || j.r.proto != proto || j.kind == blocking || j.kind == purging {
 			break
 		}
-		if stores && (j.publishes() || j.sendsPublishingScript()) { // a write has reached both sides only when Run returns
+		if stores && (j.publishes() || c.p.publishing.runBy(&j.Command)) { // a write has reached both sides only when Run returns
 			break
 		}
 		stores = stores || mayStore(j.Spec)

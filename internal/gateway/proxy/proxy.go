@@ -118,6 +118,7 @@ type Proxy struct {
 	unreported       chan server.Unsupported
 	rejected         failedHandshakes
 	large            largeReads
+	publishing       publishingScripts
 	lastUse          atomic.Pointer[use] // as of the last tidy
 
 	ownCountsLogged, discardLogged sync.Once

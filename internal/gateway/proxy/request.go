@@ -93,6 +93,7 @@ func (c *client) accept(cmd Command, k kind, proto int) {
 		c.pass, c.arrived = now, now.Sub(c.p.started)
 	}
 	cmd.DB = c.s.DB()
+	c.p.publishing.note(&cmd) // here, since every source passes, whichever way it takes to a node
 	r := c.newRequest(cmd.Spec, c.account.in(cmd.DB), proto, c.arrived)
 	r.tracked, r.exempt = r.tracked && cmd.reads(), c.exemptionOf(&cmd)
 	if cmd.Queued != nil && c.expectsReplies(proto) {
