@@ -101,7 +101,7 @@ func (w *world) hasTwoSites() bool {
 	return slices.ContainsFunc(w.sites[1].machines, func(m *machine) bool { return m.used })
 }
 
-// store writes keys. Where clusters may be linked it deletes them first, as the manual asks.
+// store writes keys. Where clusters may be linked it deletes them first, so that no write can be taken for a refill.
 func (w *world) store(entry *process, keys []*key, command func(*key) operation) {
 	if w.hasTwoSites() {
 		deleted := w.each(entry, keys, deleteOf)
