@@ -60,7 +60,9 @@ func openDistant(t *testing.T, o Options) distantNode {
 	t.Cleanup(func() { _ = n.Close() })
 
 	if o.TLSCert == "" {
-		return distantNode{n, func(ctx context.Context, addr string) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", addr) }}
+		return distantNode{n, func(ctx context.Context, addr string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}}
 	}
 
 	store, err := certs.Load(certs.Files{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA}, nil, slog.New(slog.DiscardHandler))
