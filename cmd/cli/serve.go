@@ -154,7 +154,10 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		return startError(err)
 	}
 	defer removerOf(c.UnixSocket)()
-	load := findFirstLoad(c)
+	load, err := findFirstLoad(c)
+	if err != nil {
+		return startError(err)
+	}
 	standIn, releaseDir := claimSnapshotDir(ctx, c, &o)
 	defer releaseDir()
 	if load, err = load.begin(&standIn, &o); err != nil {

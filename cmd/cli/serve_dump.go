@@ -10,10 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/cli/internal/config"
+	"github.com/ringcache/ringcache/cmd/cli/internal/redisconf"
 	"github.com/ringcache/ringcache/internal/gateway/dumpfile"
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
@@ -43,10 +45,11 @@ type firstLoad struct {
 }
 
 // findFirstLoad returns nil unless there is a snapshot that no node has outdated. It must precede whatever makes the data directory.
-func findFirstLoad(c *config.Config) *firstLoad {
+// It fails if a node with another port has loaded the snapshot: only the user knows whether this one takes its place.
+func findFirstLoad(c *config.Config) (*firstLoad, error) {
 	o := &c.Options
 	if c.Redis.Snapshot == "" {
-		return nil
+		return nil, nil
 	}
 
 	l := &firstLoad{snapshot: c.Redis.Snapshot, dir: cmp.Or(o.DataDir, c.Redis.NodeDir), warmDir: o.WarmDir, log: o.Logger}
@@ -55,13 +58,40 @@ func findFirstLoad(c *config.Config) *firstLoad {
 
 	if isAbsent(l.snapshot) {
 		_ = os.Remove(l.path(loadingFile)) // if it is there, the user has chosen to start empty
-		return nil
+		return nil, nil
 	}
 	if !l.resumes && slices.ContainsFunc([]string{l.dir, c.Redis.NodeDir, o.WarmDir}, hasServed) {
-		return nil
+		return nil, nil
 	}
 
-	return l
+	if earlier := l.findEarlierLoad(filepath.Dir(c.Redis.NodeDir)); earlier != "" {
+		return nil, fmt.Errorf("%s has been loaded before, by the node of %s, and would bring back the keys that were deleted since\n"+
+			"  to go on with that node's keys, stop it and move what its directory holds to %s\n"+
+			"  to start without keys, move the file away, or give dbfilename \"\"\n"+
+			"  to load the file all the same, remove %s", l.snapshot, earlier, l.dir, filepath.Join(earlier, loadedFile))
+	}
+
+	return l, nil
+}
+
+// findEarlierLoad returns the node's directory in Redis's dir that notes a load of the snapshot, or "". It compares
+// only the names of the files, since dir may have been spelled or mounted differently then.
+func (l *firstLoad) findEarlierLoad(redisDir string) string {
+	entries, _ := os.ReadDir(redisDir) // what cannot be read tells of no load
+
+	for _, entry := range entries {
+		dir := filepath.Join(redisDir, entry.Name())
+		if !strings.HasPrefix(entry.Name(), redisconf.NodeDirPrefix) {
+			continue
+		}
+
+		note, err := textfile.Read(filepath.Join(dir, loadedFile))
+		if (err == nil) && (filepath.Base(strings.TrimSuffix(string(note), "\n")) == filepath.Base(l.snapshot)) {
+			return dir
+		}
+	}
+
+	return ""
 }
 
 func isAbsent(path string) bool {

@@ -149,3 +149,45 @@ hash-min-template-entries 0
 hash-rdb-load-min-template-entries 0
 hash-rdb-load-max-template-entries 0
 hash-rdb-load-template-disassembly-threshold 0`
+
+func TestSnapshotIsNotLoadedAgainUnderAnotherPort(t *testing.T) {
+	const elsewhere = "port 0\nunixsocket before\n" // the socket's name stands for the port in that of the directory
+
+	for name, c := range map[string]struct{ conf, keys string }{
+		"defaults":        {"", "kept\n"},
+		"nothing is kept": {`save ""`, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newRedisHome(t, elsewhere+c.conf)
+			writeFile(t, h.path("dump.rdb"), snapshot(recordOfString("session", "in"), recordOfString("kept", "1")))
+
+			p := start(t, h.command("redis-server redis.conf"))
+			h.run(exitOK, "redis-cli -s before del session", "1")
+			p.stop(t, syscall.SIGTERM)
+
+			writeFile(t, h.path("more.conf"), onSocket+c.conf)
+			h.run(exitStart, "redis-server redis.conf", "dump.rdb has been loaded before", "ringcache-before", `dbfilename ""`)
+
+			// This is the advice. It fails if the refused start has left a directory with files.
+			if err := syscall.Rename(h.path("ringcache-before"), h.path("ringcache-s")); err != nil {
+				t.Fatalf("the directory cannot be renamed: %v", err)
+			}
+
+			start(t, h.command("redis-server redis.conf"))
+			if got := h.ask("keys *"); got != c.keys {
+				t.Errorf("the keys are %q, want %q", got, c.keys)
+			}
+		})
+	}
+}
+
+func TestServersThatShareADirLoadEachItsOwnSnapshot(t *testing.T) {
+	h := newRedisHome(t, "port 0\nunixsocket other\ndbfilename other.rdb")
+	writeFile(t, h.path("other.rdb"), snapshot(recordOfString("a", "other")))
+	writeFile(t, h.path("dump.rdb"), snapshot(recordOfString("a", "own")))
+	start(t, h.command("redis-server redis.conf"))
+
+	writeFile(t, h.path("more.conf"), onSocket)
+	start(t, h.command("redis-server redis.conf"))
+	contains(t, h.ask("get a"), "own")
+}

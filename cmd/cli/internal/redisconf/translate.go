@@ -202,6 +202,9 @@ func (t *translation) mode() {
 	}
 }
 
+// NodeDirPrefix begins the name of a node's directory in Redis's dir. The port follows it.
+const NodeDirPrefix = "ringcache-"
+
 // persistence gives the node a data directory where Redis would write snapshots.
 func (t *translation) persistence(port string) {
 	save := t.last["save"]
@@ -216,7 +219,7 @@ func (t *translation) persistence(port string) {
 	if port == "0" {
 		port = filepath.Base(cmp.Or(t.last["unixsocket"].value(), port))
 	}
-	t.NodeDir = t.path("ringcache-" + port)
+	t.NodeDir = t.path(NodeDirPrefix + port)
 
 	t.warnOfAppendOnlyFiles(dir)
 	t.findSnapshot(dir)
