@@ -49,7 +49,7 @@ func (n *Node) openServices() {
 	add(w.openCompression())
 	add(w.openHotspots())
 	add(w.openDispatcher())
-	add(browse.New(browse.Options{Addr: n.self.m.Addr(), Engine: n.eng, Members: w.asker, View: n.View}))
+	add(browse.New(browse.Options{Addr: n.self.m.Addr(), Engine: n.eng, Members: w.asker, View: n.View, Imports: n.transfer}))
 }
 
 // wiring is what services are opened with: the node, and their two ways to the other members.

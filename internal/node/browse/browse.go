@@ -2,7 +2,8 @@
 // prefixes take the memory, and RING PEEK, which describes one key.
 //
 // It never changes an entry or counts as an access, and one request costs each member a bounded
-// number of keys. Members apply the caller's ACL while they scan, so that neither a page nor a sum
+// number of keys. A key that it is to show and that is still at a previous owner is fetched first.
+// Members apply the caller's ACL while they scan, so that neither a page nor a sum
 // nor a cursor tells of other keys. Any goroutine may call it.
 package browse
 
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
@@ -39,6 +41,7 @@ type Options struct {
 	Engine  *engine.Engine
 	Members *peer.Members
 	View    func() *topology.View
+	Imports *transfer.Transfer
 }
 
 // Service answers for one node.

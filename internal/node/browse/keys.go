@@ -3,6 +3,7 @@ package browse
 import (
 	"cmp"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/ringcache/ringcache/internal/lib/smallsort"
@@ -51,25 +52,49 @@ func mergePages(parts []controlapi.KeyPage) (page controlapi.KeyPage) {
 }
 
 // ownKeys scans until this member has its part of a page, or has done enough for one.
-func (s *Service) ownKeys(q query) controlapi.KeyPage {
-	var page controlapi.KeyPage
-	wanted, cursor := 1+pageKeys/max(s.o.View().Len(), 1), q.cursor
-	for scanned := 0; scanned < maxScanned && len(page.Keys) < wanted; scanned += scanStep {
-		cursor = s.o.Engine.Scan(cursor, scanStep, func(name []byte, it engine.Item) {
-			if db, key := dbkey.Split(name); q.wants(db, key) && q.rules.Reads(name) {
-				info := s.describe(db, key, it)
-				if it.Type != engine.TypeString {
-					info.Length = s.countElements(db, key)
-				}
-				page.Keys = append(page.Keys, info)
+// It fails rather than pass over keys that a previous owner does not give.
+func (s *Service) ownKeys(q query) (page controlapi.KeyPage, _ error) {
+	wanted := 1 + pageKeys/max(s.o.View().Len(), 1)
+	cursor := q.cursor
+	began := time.Now()
+
+	var end uint64 // of the slots that have all their wanted keys here
+	for scanned := 0; (scanned < maxScanned) && (len(page.Keys) < wanted); scanned += scanStep {
+		if cursor >= end {
+			if (cursor != q.cursor) && (time.Since(began) > fetchingTime) {
+				break
 			}
+
+			slot := uint16(slotOf(cursor))
+			if err := s.fetchWanted(&q, slot); err != nil {
+				return page, err
+			}
+			end = startOf(s.nextImported(slot))
+		}
+
+		cursor = s.o.Engine.Scan(cursor, scanStep, func(name []byte, it engine.Item) {
+			db, key := dbkey.Split(name)
+			if !q.wants(db, key) || !q.rules.Reads(name) || (startOf(int(s.o.Engine.Sharding.Slot(key))) >= end) {
+				return
+			}
+
+			info := s.describe(db, key, it)
+			if it.Type != engine.TypeString {
+				info.Length = s.countElements(db, key)
+			}
+			page.Keys = append(page.Keys, info)
 		})
-		if cursor == 0 {
-			break
+
+		if (cursor == 0) || (cursor > end) {
+			cursor = end
+		}
+		if slotOf(cursor) == ring.Slots {
+			return page, nil
 		}
 	}
+
 	page.Cursor = int64(cursor)
-	return page
+	return page, nil
 }
 
 func (s *Service) countElements(db dbkey.DB, key []byte) int {

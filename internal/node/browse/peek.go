@@ -68,7 +68,12 @@ func readableTypes(rules *acl.Rules, db dbkey.DB, key []byte) (names []string) {
 // ownKey is the owner's part of PEEK.
 func (s *Service) ownKey(q peekQuestion) (controlapi.Peek, error) {
 	db, key := dbkey.Split([]byte(q.Name))
-	tx, err := s.o.Engine.Lock(s.o.Engine.Sharding.Slot(key))
+	slot := s.o.Engine.Sharding.Slot(key)
+	if err := s.fetch(slot, [][]byte{[]byte(q.Name)}); err != nil {
+		return controlapi.Peek{}, err
+	}
+
+	tx, err := s.o.Engine.Lock(slot)
 	if err != nil {
 		return controlapi.Peek{}, errors.New("it does not serve the slot yet; try again")
 	}

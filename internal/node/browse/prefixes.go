@@ -43,8 +43,10 @@ func (s *Service) prefixes(q query) (any, error) {
 
 // ownPrefixes samples every slot, because a hash tag puts keys of one kind into few of them. A slot
 // gets more of the sample the more keys and bytes it has, so that a single huge key is found too.
-func (s *Service) ownPrefixes(q query) controlapi.Prefixes {
+func (s *Service) ownPrefixes(q query) (controlapi.Prefixes, error) {
 	eng, t := s.o.Engine, newTally()
+	t.estimated = s.o.Imports.Open() // keys at previous owners are not counted
+
 	var all engine.SlotStats
 	slots := make([]engine.SlotStats, ring.Slots)
 	for slot := range uint16(ring.Slots) {
@@ -60,7 +62,7 @@ func (s *Service) ownPrefixes(q query) controlapi.Prefixes {
 		share := max(float64(st.Keys)/float64(all.Keys), float64(st.Bytes)/float64(max(all.Bytes, 1)))
 		s.sample(t, &q, slot, st.Keys, min(st.Keys, int64(math.Ceil(share*sampleKeys))))
 	}
-	return t.report(memberPrefixes)
+	return t.report(memberPrefixes), nil
 }
 
 // sample adds about count of a slot's keys to a tally, each standing for its part of them all.

@@ -42,7 +42,7 @@ func (s *Service) Register(r *service.Registry) {
 }
 
 // handleScan answers a topic by a scan, of which one runs at a time.
-func handleScan[A any](s *Service, topic peer.Topic[scanQuestion, A], scan func(query) A) {
+func handleScan[A any](s *Service, topic peer.Topic[scanQuestion, A], scan func(query) (A, error)) {
 	topic.Handle(s.o.Members, func(q scanQuestion) (answer A, err error) {
 		rules, err := acl.FromScope(q.Scope)
 		if err != nil {
@@ -51,6 +51,6 @@ func handleScan[A any](s *Service, topic peer.Topic[scanQuestion, A], scan func(
 
 		s.scanning.Lock()
 		defer s.scanning.Unlock()
-		return scan(query{[]byte(q.Prefix), q.DB, q.Cursor, rules}), nil
+		return scan(query{[]byte(q.Prefix), q.DB, q.Cursor, rules})
 	})
 }

@@ -160,6 +160,7 @@ const (
 	noMemory = "no_memory"
 	copied   = "copied"
 	noOwner  = "no_owner"
+	moving   = "moving"
 )
 
 var names = [engine.CauseDropped][2]string{

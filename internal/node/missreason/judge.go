@@ -86,6 +86,9 @@ func (h *hearing) decide(w *controlapi.Why) {
 		if loss.Copied {
 			w.Reason = copied
 		}
+	case h.owner.Awaited: // a key that is on its way is at neither node
+		answer(controlapi.WhyUnknown, controlapi.SurePossible, "")
+		w.Reason = moving
 	case forgot > 0 || missing > 0:
 		answer(controlapi.WhyUnknown, controlapi.SurePossible, "")
 		w.Reason = h.owner.Mostly

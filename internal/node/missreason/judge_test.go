@@ -45,3 +45,15 @@ func TestEveryCauseFitsTheLogAndHasWords(t *testing.T) {
 		}
 	}
 }
+
+// The previous owner has sent the key off or is silent, and the new one does not have it yet.
+func TestKeyThatMayBeOnItsWayIsNotCalledUnwritten(t *testing.T) {
+	for _, giver := range []*Evidence{{}, nil} {
+		taker := &Evidence{Serving: true, Awaited: true, Holders: []int64{1}}
+
+		w := Judge(0, "b", []Member{{"a", 1, giver}, {"b", 2, taker}}, 5e6)
+		if (w.Cause != controlapi.WhyUnknown) || !strings.Contains(w.Text, "slot is moving") {
+			t.Errorf("the answer is %s: %s; want unknown, because the slot is moving", w.Cause, w.Text)
+		}
+	}
+}

@@ -33,6 +33,8 @@ var sentences = map[[2]string][2]string{
 	{controlapi.WhyUnknown}:      {"The key was never written, or it left before {since}, where the records end.{mostly}"},
 	{controlapi.WhyUnknown, noOwner}: {"No node that answers serves the key's slot. Its owner is down, is taking the slot over, or runs an older release.",
 		"See `ringcache cluster status`."},
+	{controlapi.WhyUnknown, moving}: {"The key's slot is moving. If the key exists, it is on its way to the new owner.",
+		"Ask again, or use EXISTS, which waits for it."},
 }
 
 // describe puts an answer into English.

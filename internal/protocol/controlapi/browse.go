@@ -38,7 +38,7 @@ type Prefixes struct {
 	Total     Usage         `json:"total"`     // of all keys with the prefix that was asked for
 	Prefixes  []PrefixUsage `json:"prefixes"`  // those one part longer that take most memory, the greatest first
 	Databases []int         `json:"databases"` // in which keys were seen, whichever was asked for
-	Estimated bool          `json:"estimated"` // from a sample
+	Estimated bool          `json:"estimated"` // from a sample, or without keys that are moving
 	Silent    []string      `json:"silent"`
 }
 
