@@ -69,6 +69,8 @@ type Options struct {
 	Guard   func() acl.Guard // of this node; nil: seeds are not asked about theirs
 	Resumes bool             // it is a member that has restarted in place
 
+	Seeds func(context.Context) ([]string, error) // of this node; nil: each seed is judged alone
+
 	Secrets  *Secrets                 // those of Link.Peer
 	Members  func() []membership.Peer // all that membership lists
 	Exchange func(gossip string)      // swaps the state of gossip with a member

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -215,5 +216,67 @@ func TestANodeJoinsOnlyIfItsDefaultUserIsGuardedAsWell(t *testing.T) {
 
 		l.roll(nodeKeys{secret: oldSecret, password: "the password"})
 		l.refuses(nodeKeys{secret: oldSecret, users: []string{"default on nopass ~* &* +@all -flushall"}})
+	})
+}
+
+// openWith opens a node that has the cluster secret, with real gossip.
+func openWith(s *Sim, name, password string, seeds ...string) *node.Node {
+	if s.Gossip == nil {
+		s.Gossip = NewGossipNet(s.Net)
+		s.Clock = func(string) func() time.Time { return time.Now }
+	}
+
+	return s.Open(name, func(o *node.Options) {
+		o.ClusterSecret = oldSecret
+		o.Password = password
+	}, seeds...).Node
+}
+
+func startTogether(t *testing.T, nodes ...*node.Node) {
+	t.Helper()
+
+	var wg sync.WaitGroup
+	for _, n := range nodes {
+		wg.Go(func() {
+			if err := n.Start(t.Context()); err != nil {
+				t.Errorf("a node does not start: %v", err)
+			}
+		})
+	}
+	wg.Wait()
+}
+
+func TestAStartingNodeBringsNoSeedWithoutThePasswordIntoAClusterThatHasOne(t *testing.T) {
+	for _, seeds := range [][]string{{"a:7001", "x:7001"}, {"x:7001", "silent:7001", "b:7001", "a:7001"}} {
+		simulate(t, func(t *testing.T, s *Sim) {
+			member := openWith(s, "a", "the password")
+			stray := openWith(s, "x", "")
+			startTogether(t, member, stray)
+
+			startTogether(t, openWith(s, "b", "the password", seeds...))
+			pass(time.Minute)
+
+			if (member.View().Len() != 2) || (stray.View().Len() != 1) {
+				t.Errorf("with the seeds %v the cluster is %s, and the node without a password sees %s",
+					seeds, members(member.View()), members(stray.View()))
+			}
+		})
+	}
+}
+
+func TestNodesThatStartTogetherWithTheFirstPasswordJoinTheClusterWithout(t *testing.T) {
+	seeds := []string{"a:7001", "b:7001", "c:7001", "d:7001"}
+
+	simulate(t, func(t *testing.T, s *Sim) {
+		open := openWith(s, "a", "")
+		startTogether(t, open)
+
+		startTogether(t, openWith(s, "b", "the password", seeds...), openWith(s, "c", "the password", seeds...))
+		startTogether(t, openWith(s, "d", "the password", seeds...))
+		pass(time.Minute)
+
+		if view := open.View(); view.Len() != len(seeds) {
+			t.Errorf("the cluster has split: the node without a password sees %s", members(view))
+		}
 	})
 }
