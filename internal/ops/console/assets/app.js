@@ -441,6 +441,7 @@ reason.unverified
 reason.not_handed_over
 reason.no_room
 reason.copied
+reason.moving
 reason.no_owner
 usualCause
 reason.foreign_file
@@ -1037,7 +1038,7 @@ Choose a longer prefix to see others.
 What takes the memory
 Keys: {0}. Memory: {1}, without replicas and buffers.
 all others
-Estimated from a sample of every slot. Rare prefixes may be missing.
+Estimated from a sample of every slot. Rare prefixes and moving keys may be missing.
 length {0}
 Element
 Value
@@ -1087,6 +1088,7 @@ Nobody could confirm that it was up to date.
 It was not handed over in time when its slot moved.
 The new owner had no room for it.
 Replicas took over, so it was lost only if it had no copy yet.
+Its slot is moving, so it may be on its way.
 No node that answers serves its slot.
 The usual cause for keys without a record: {0}
 It came from another node's warm file.
@@ -1683,7 +1685,7 @@ p99 取最慢节点的值。
 内存占用（按前缀）
 {0} 个键，占用 {1}（不含副本和缓冲区）。
 其他
-根据每个槽的抽样估算，少见的前缀可能遗漏。
+根据每个槽的抽样估算，少见的前缀和迁移中的键可能遗漏。
 {0} 个元素
 元素
 值
@@ -1733,6 +1735,7 @@ p99 取最慢节点的值。
 槽迁移时未能及时移交。
 新的所属节点没有空间。
 副本已接管，只有尚未复制的键才会丢失。
+它的槽正在迁移，该键可能还在途中。
 它的槽目前没有可用的节点。
 没有记录的键最常见的原因：{0}
 它来自其他节点的预热文件。
