@@ -79,7 +79,7 @@ var ways = map[string]way{
 
 	"flush":           {through: []string{"flush"}, write: sends("FLUSHDB")},
 	"no keys":         {through: []string{"runKeyless", "keysWhileImporting", "countWhileImporting", "randomKeyWhileImporting"}, read: lists("KEYS *")},
-	"SCAN of a proxy": {through: []string{"scanWithSlots", "scanWhileImporting", "scanSlot", "typeOf", "fetchListed"}, read: scansSlot},
+	"SCAN of a proxy": {through: []string{"scanWithSlots", "writeServedSlots", "scanWhileImporting", "scanSlot", "typeOf", "fetchListed"}, read: scansSlot},
 
 	"embedded call":   {through: []string{"Do"}, read: calls("GET $k"), write: calls("DEL $k")},
 	"embedded Get":    {through: []string{"Get"}, read: embeddedGet},

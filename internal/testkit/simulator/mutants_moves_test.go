@@ -253,8 +253,8 @@ var moveMutants = []mutant{
 	{
 		name:  "KEYS passes over a slot that changes hands",
 		file:  "../gateway/proxy/keys.go",
-		right: "all.isComplete() ||",
-		wrong: "true ||",
+		right: "all.isComplete() &&",
+		wrong: "true &&",
 		pkg:   "../gateway/proxy",
 		test:  "TestKEYSListsEveryKeyOnceWhileANodeJoins",
 	},
