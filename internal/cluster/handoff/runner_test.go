@@ -267,6 +267,7 @@ func TestListedChangesOutlastAStandstill(t *testing.T) {
 			g.adopt(node, targets([]int{0, 1}, []int{0, 1}))
 		}
 		pass(time.Second)
+		synctest.Wait() // chores are due at this very moment, and must not run amid the steps below
 
 		r := g.runners[0]
 		log := &jumpingLog{Log: g.engines[0]}
