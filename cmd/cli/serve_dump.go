@@ -85,7 +85,7 @@ func (l *firstLoad) findEarlierLoad(redisDir string) string {
 			continue
 		}
 
-		note, err := textfile.Read(filepath.Join(dir, loadedFile))
+		note, err := os.ReadFile(filepath.Join(dir, loadedFile))
 		if (err == nil) && (filepath.Base(strings.TrimSuffix(string(note), "\n")) == filepath.Base(l.snapshot)) {
 			return dir
 		}

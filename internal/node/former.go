@@ -84,7 +84,7 @@ func (f *formerMembers) Register(r *service.Registry) {
 }
 
 func (f *formerMembers) read() error {
-	text, err := textfile.Read(f.path)
+	text, err := os.ReadFile(f.path)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
 // markStopped notes that this node did not run since a time. Others may have served its slots and
@@ -39,7 +38,7 @@ func (b *Barrier) confirmBy(p Peer, since int64) {
 		return
 	}
 	b.survivors = append(slices.Clone(b.survivors[:min(len(b.survivors), 1)]), survivor{nodeOf(p), since})
-	smallsort.Sort(b.survivors, func(x, y survivor) int { return cmp.Compare(x.since, y.since) })
+	slices.SortFunc(b.survivors, func(x, y survivor) int { return cmp.Compare(x.since, y.since) })
 	b.closeConfirmed()
 }
 

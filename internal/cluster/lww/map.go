@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync"
 
@@ -13,9 +14,6 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
-
-// maxFile bounds what is read of a map's file, in bytes: a pin for each slot takes less.
-const maxFile = 32 << 20
 
 // Map is this node's copy of the records of one schema.
 type Map[R any] struct {
@@ -72,7 +70,7 @@ func (m *Map[R]) load() ([]R, error) {
 	if m.path == "" {
 		return nil, nil
 	}
-	text, err := textfile.ReadUpTo(m.path, maxFile)
+	text, err := os.ReadFile(m.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
 // StaleDNS is how long DNS may be expected to hold a node's previous address.
@@ -181,7 +180,7 @@ func (n OwnName) look(ctx context.Context) (ip netip.Addr, own bool, err error) 
 	for i := range ips {
 		ips[i] = ips[i].Unmap()
 	}
-	smallsort.Stable(ips, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
+	slices.SortStableFunc(ips, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
 	local := localAddresses()
 	if bind, err := netip.ParseAddrPort(n.Bind); err == nil && !bind.Addr().IsUnspecified() {
 		local = []localAddress{{ip: bind.Addr().Unmap()}}

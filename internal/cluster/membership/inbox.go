@@ -2,10 +2,10 @@ package membership
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -64,7 +64,7 @@ func (in *inbox) drain() (evs []event, dropped int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for _, kind := range drainOrder {
-		smallsort.Stable(in.queues[kind], func(a, b event) int { return cmp.Compare(a.name, b.name) })
+		slices.SortStableFunc(in.queues[kind], func(a, b event) int { return cmp.Compare(a.name, b.name) })
 		evs = append(evs, in.queues[kind]...)
 	}
 	clear(in.queues)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -190,7 +189,7 @@ func (q *peer) onlyRemembered() bool { return q.dead && q.gone && q.deadAt.IsZer
 // forgetOldest limits the peers that are only remembered to the latest maxRemembered.
 func (p *detector) forgetOldest() {
 	old := p.where((*peer).onlyRemembered)
-	smallsort.Stable(old, func(a, b *peer) int { return b.lastSeen.Compare(a.lastSeen) })
+	slices.SortStableFunc(old, func(a, b *peer) int { return b.lastSeen.Compare(a.lastSeen) })
 	for _, q := range old[min(len(old), maxRemembered):] {
 		p.drop(q)
 	}
@@ -212,7 +211,7 @@ func (p *detector) snapshot(now time.Time) Snapshot {
 			dead = append(dead, q)
 		}
 	}
-	smallsort.Stable(dead, func(a, b *peer) int { return b.deadAt.Compare(a.deadAt) })
+	slices.SortStableFunc(dead, func(a, b *peer) int { return b.deadAt.Compare(a.deadAt) })
 	for _, q := range dead[:min(len(dead), MaxDeadListed)] {
 		s.insert(Peer{Member: q.member, Health: Dead, Refused: q.diedRefusing, Level: q.level})
 	}

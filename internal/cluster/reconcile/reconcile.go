@@ -19,7 +19,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -275,7 +274,7 @@ func (h History) bounded() History {
 		return h
 	}
 	h.Gaps = slices.Clone(h.Gaps)
-	smallsort.Stable(h.Gaps, func(x, y Gap) int { return cmp.Compare(x.At, y.At) })
+	slices.SortStableFunc(h.Gaps, func(x, y Gap) int { return cmp.Compare(x.At, y.At) })
 	for len(h.Gaps) > maxGaps {
 		if oldest := h.Gaps[0]; oldest.Due != 0 {
 			both := oldest.join(h.Gaps[1])

@@ -2,11 +2,11 @@ package transfer
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -98,7 +98,7 @@ func (t *Transfer) Changes() (out []Change) {
 			Started: g.started, LeftKeys: g.had - min(g.had, g.keys), Rate: g.speed.of(now)}
 		out = append(out, c)
 	}
-	smallsort.Sort(out, func(a, b Change) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(out, func(a, b Change) int { return cmp.Compare(a.ID, b.ID) })
 	return out
 }
 

@@ -2,12 +2,12 @@ package drill
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/lib/textfile"
 )
 
 // recoveryTime is how long after a split the hit ratio may take to come back. The
@@ -121,10 +121,7 @@ func (r *run) lateDiscovery(ctx context.Context) error {
 
 // writeSeeds replaces the file in one step, so that no node reads half an address.
 func writeSeeds(file string, addrs ...string) error {
-	if err := os.WriteFile(file+".new", []byte(strings.Join(addrs, "\n")+"\n"), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return textfile.Replace(file, []byte(strings.Join(addrs, "\n")+"\n"))
 }
 
 // rollsSeedless restarts every node, the first one without seeds as at its first start.

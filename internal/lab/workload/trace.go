@@ -141,7 +141,6 @@ func readRecords(r io.Reader, width int, yield func([]byte) bool) error {
 // format it ignores no column of ids.
 func readLines(r io.Reader, arc, guessed bool, yield func(Access) bool) error {
 	s, line := bufio.NewScanner(r), 1
-	s.Split(splitLines)
 	for ; s.Scan(); line++ {
 		fields := fieldsOf(s.Text())
 		if len(fields) == 0 {

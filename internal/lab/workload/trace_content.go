@@ -10,8 +10,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
+
+	"github.com/ringcache/ringcache/internal/lib/textfile"
 )
 
 // A file's name says little: browsers unpack downloads, and any file may be called web-something.
@@ -60,49 +60,15 @@ func openContent(file io.Reader) (c content, err error) {
 		return c, errors.New("it is a tar archive; unpack it first")
 	}
 	c.Reader = r
-	if text := encodingOf(head); text != nil {
-		sample, _ := text.NewDecoder().Bytes(head) // replaces what is invalid
-		c.Reader, c.sample = text.NewDecoder().Reader(r), string(sample)
+	if sample := string(textfile.Decode(head)); !strings.ContainsFunc(sample, isBinary) {
+		c.Reader = textfile.NewReader(r)
+		c.sample = sample
 	}
 	return c, nil
 }
 
-// encodingOf returns the encoding in which a file's first bytes are lines of text, or nil. Binary
-// keys have control characters in UTF-8, and are hardly ever all ASCII in UTF-16.
-func encodingOf(head []byte) encoding.Encoding {
-	for _, e := range []encoding.Encoding{
-		unicode.UTF8BOM,
-		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-	} {
-		decoded, _ := e.NewDecoder().Bytes(head)
-		text, plain := string(decoded), 0
-		for _, c := range text {
-			if c >= ' ' && c <= '~' || c == '\t' || c == '\r' || c == '\n' {
-				plain++
-			}
-		}
-		control := strings.ContainsFunc(text, func(c rune) bool { return c < '\t' })
-		if !control && 2*plain > len([]rune(text)) {
-			return e
-		}
-	}
-	return nil
-}
-
-// splitLines is a bufio.SplitFunc for lines that end in LF, CRLF or CR.
-func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	switch i := bytes.IndexAny(data, "\r\n"); {
-	case i < 0 && atEOF && len(data) > 0:
-		return len(data), data, nil
-	case i < 0, data[i] == '\r' && i == len(data)-1 && !atEOF: // an LF may follow
-		return 0, nil, nil
-	case bytes.HasPrefix(data[i:], []byte("\r\n")):
-		return i + 2, data[:i], nil
-	default:
-		return i + 1, data[:i], nil
-	}
-}
+// isBinary reports whether c is a control character that no text has, but every list of binary keys.
+func isBinary(c rune) bool { return c < '\t' }
 
 // fieldsOf returns the fields of a line, without the quotes and empty columns of spreadsheets; none
 // for a comment or an end mark.

@@ -14,7 +14,6 @@ const maxTraceKey = 1024
 // readKeys reads one request per line: a key as the application spells it, and perhaps the size of its value.
 func readKeys(r io.Reader, yield func(Access) bool) error {
 	s := bufio.NewScanner(r)
-	s.Split(splitLines)
 
 	line := 1
 	for ; s.Scan(); line++ {

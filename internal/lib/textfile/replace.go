@@ -3,23 +3,30 @@ package textfile
 import (
 	"errors"
 	"os"
+	"path/filepath"
 )
 
 // Replace writes a file under another name and renames it, so that a crash or a power
 // failure leaves the old content or the new, never a part.
-func Replace(path string, text []byte) error {
-	tmp := path + ".new"
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+func Replace(path string, text []byte) error { return ReplaceWithMode(path, text, 0o600) }
+
+// ReplaceWithMode is Replace for a file that others may read.
+func ReplaceWithMode(path string, text []byte, mode os.FileMode) error {
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(text); err == nil {
-		err = f.Sync()
+	defer os.Remove(f.Name()) // fails once it was renamed
+
+	_, err = f.Write(text)
+	if mode != 0o600 {
+		err = errors.Join(err, f.Chmod(mode))
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(tmp, path)
+
+	return os.Rename(f.Name(), path)
 }
 
 // CreatePrivate is os.Create for content that only this user may read. A file that exists loses its wider

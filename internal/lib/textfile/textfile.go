@@ -1,15 +1,15 @@
-// Package textfile owns the decoding of text as editors save it: with a byte order
-// mark, in UTF-16, or with the line ends of another system. It never interprets the text
-// and keeps no state.
+// Package textfile owns the reading of text that people save, and the replacing of a file in one step.
+// A program's own files are read with os.ReadFile. It never interprets the text and keeps no state.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // maxBytes is far above any text that people edit. It stops the reading of a device or dump
@@ -33,18 +33,14 @@ func ReadUpTo(name string, limit int) ([]byte, error) {
 	return Decode(text), err
 }
 
-// Decode returns text in UTF-8 without a byte order mark, with LF between lines.
+// Decode returns text as NewReader gives it, with LF in place of CRLF.
 func Decode(text []byte) []byte {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(text) >= 2 && order.Uint16(text) == 0xfeff {
-			units := make([]uint16, len(text)/2)
-			for i := range units {
-				units[i] = order.Uint16(text[2*i:])
-			}
-			text = []byte(string(utf16.Decode(units)))
-		}
-	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	text, _ = io.ReadAll(NewReader(bytes.NewReader(text))) // what is invalid is replaced, so nothing fails
+
+	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+}
+
+// NewReader turns text that begins with a byte order mark into UTF-8 without one, and leaves other bytes alone.
+func NewReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -38,7 +37,7 @@ func mergePages(parts []controlapi.KeyPage) (page controlapi.KeyPage) {
 			end = min(end, uint64(part.Cursor))
 		}
 	}
-	smallsort.Sort(page.Keys, func(a, b controlapi.KeyInfo) int {
+	slices.SortFunc(page.Keys, func(a, b controlapi.KeyInfo) int {
 		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB))
 	})
 	if len(page.Keys) > pageKeys { // it can be cut only between slots, since keys do not tell their positions

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -158,7 +157,7 @@ func (t *tally) of(prefix string) *sum {
 }
 
 func (t *tally) heaviestFirst() []string {
-	return smallsort.Sorted(maps.Keys(t.byPrefix), func(a, b string) int {
+	return slices.SortedFunc(maps.Keys(t.byPrefix), func(a, b string) int {
 		return cmp.Or(cmp.Compare(t.byPrefix[b].bytes, t.byPrefix[a].bytes), cmp.Compare(a, b))
 	})
 }

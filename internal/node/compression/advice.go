@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -100,6 +99,6 @@ func (s *Service) largestPrefixes(inForce rules) []keypattern.Pattern {
 		return []keypattern.Pattern{keypattern.All()}
 	}
 
-	largest := smallsort.Sorted(maps.Keys(sizes), func(a, b keypattern.Pattern) int { return cmp.Compare(sizes[b], sizes[a]) })
+	largest := slices.SortedFunc(maps.Keys(sizes), func(a, b keypattern.Pattern) int { return cmp.Compare(sizes[b], sizes[a]) })
 	return largest[:min(len(largest), maxAdvice)]
 }

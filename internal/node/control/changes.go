@@ -11,7 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -168,7 +167,7 @@ func (s *Service) noteTransfers(before map[uint64]transfer.Change) map[uint64]tr
 func (s *Service) allChanges() []controlapi.Change {
 	lists, _ := changesTopic.Gather(s.o.Members, peer.None{})
 	out := slices.Concat(lists...)
-	smallsort.Stable(out, func(a, b controlapi.Change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
+	slices.SortStableFunc(out, func(a, b controlapi.Change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
 	return out
 }
 

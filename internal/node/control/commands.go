@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
@@ -47,7 +46,7 @@ func (s *Service) sumCommands(answers [][]controlapi.CommandStats, silent []stri
 		sums[c.Name] = c
 	}
 
-	byTime := smallsort.Sorted(maps.Values(sums), func(a, b controlapi.CommandStats) int {
+	byTime := slices.SortedFunc(maps.Values(sums), func(a, b controlapi.CommandStats) int {
 		return cmp.Or(cmp.Compare(b.TotalUs, a.TotalUs), cmp.Compare(a.Name, b.Name))
 	})
 	return controlapi.Commands{AtMS: s.o.Now(), View: hex(s.node.View().Hash()), Commands: byTime, Silent: silent}

@@ -3,13 +3,13 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -18,10 +18,9 @@ import (
 // A value must fit every node that its slot can move to, so an operator sets max-value for all
 // members at once. The order is a record of a shared map, which reaches later members too.
 const (
-	limitsFormat  = 1
-	limitsFile    = "limits.json"
-	maxLimitsFile = 1 << 20 // bytes
-	maxValueName  = "max-value"
+	limitsFormat = 1
+	limitsFile   = "limits.json"
+	maxValueName = "max-value"
 )
 
 // ValueLimit is how the node applies max-value.
@@ -79,7 +78,7 @@ func maxValueOf(records []limitRecord, configured int) int {
 // SavedMaxValue returns the max-value with which a node starts. The engine needs it before it opens
 // a warm file, or it would drop the larger values.
 func SavedMaxValue(dataDir string, configured int) int {
-	text, _ := textfile.ReadUpTo(fileIn(dataDir, limitsFile), maxLimitsFile) // the shared map reports a fault
+	text, _ := os.ReadFile(fileIn(dataDir, limitsFile)) // the shared map reports a fault
 	records, _ := limitSchema().Codec.Decode(text)
 	return maxValueOf(records, configured)
 }

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -39,7 +38,7 @@ type Past[T any] struct {
 func Recall[T any](s *Service, kind, when string) (Past[T], error) {
 	at, found, err := s.o.Snapshots(kind, when)
 	p, addrs := Past[T]{AtMS: at}, slices.Collect(maps.Keys(found))
-	smallsort.Sort(addrs, func(a, b string) int { return cmp.Or(cmp.Compare(found[a].At, found[b].At), cmp.Compare(a, b)) })
+	slices.SortFunc(addrs, func(a, b string) int { return cmp.Or(cmp.Compare(found[a].At, found[b].At), cmp.Compare(a, b)) })
 	for _, addr := range addrs {
 		var part T
 		if found[addr].Unpack(&part) != nil {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -44,7 +43,7 @@ func OpenWeight(dataDir string, configured float64, log *slog.Logger) (*Weight, 
 	w.from.Store(controlapi.WeightConfigured)
 	w.wanted.Store(w.configured)
 	var saved savedWeight
-	text, err := textfile.Read(w.path)
+	text, err := os.ReadFile(w.path)
 	if err == nil {
 		err = json.Unmarshal(text, &saved)
 	}

@@ -40,7 +40,7 @@ func TestWeightWithoutFile(t *testing.T) {
 		open(text)
 		check(2, controlapi.WeightConfigured, true)
 	}
-	open("\ufeff" + `{"weight":1e9,"configured":2}`)
+	open(`{"weight":1e9,"configured":2}`)
 	w.Keep(5)
 	check(topology.MaxWeight, controlapi.WeightKept, false)
 	w.path = filepath.Join(w.path, "below a file")

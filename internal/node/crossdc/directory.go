@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -67,7 +66,7 @@ func (d *directory) answering() (nodes []*twinNode) {
 			nodes = append(nodes, n)
 		}
 	}
-	smallsort.Sort(nodes, func(a, b *twinNode) int { return a.id.Compare(b.id) })
+	slices.SortFunc(nodes, func(a, b *twinNode) int { return a.id.Compare(b.id) })
 	return nodes
 }
 

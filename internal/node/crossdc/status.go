@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
@@ -115,7 +114,7 @@ func (d *directory) twins(now moment) (twins []controlapi.TwinNode) {
 		}
 		twins = append(twins, t)
 	}
-	smallsort.Sort(twins, func(a, b controlapi.TwinNode) int { return cmp.Compare(a.Addr, b.Addr) })
+	slices.SortFunc(twins, func(a, b controlapi.TwinNode) int { return cmp.Compare(a.Addr, b.Addr) })
 	return twins
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -99,7 +98,7 @@ func (s *Service) slotsInOrder(args [][]byte, w *resp.Writer) {
 	}
 	all := s.ownSlots(0, ring.Slots-1)
 	of := slotMetrics[by].of
-	smallsort.Sort(all, func(a, b slotFigures) int {
+	slices.SortFunc(all, func(a, b slotFigures) int {
 		c := cmp.Compare(of(&a), of(&b))
 		if !up {
 			c = -c

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -221,7 +220,7 @@ func (s *Service) figures() (f figures) {
 
 // worst returns the prefixes with most duplicates, and then with most loads.
 func worst(prefixes []rates, most int) []rates {
-	smallsort.Sort(prefixes, func(a, b rates) int {
+	slices.SortFunc(prefixes, func(a, b rates) int {
 		return cmp.Or(cmp.Compare(b.Duplicates, a.Duplicates), cmp.Compare(b.Raced, a.Raced), cmp.Compare(b.Loads+b.Flood.Missing, a.Loads+a.Flood.Missing),
 			cmp.Compare(b.Unfilled, a.Unfilled), cmp.Compare(a.Name, b.Name))
 	})

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -183,7 +182,7 @@ func merge(into map[string]classCandidate, c classCandidate) {
 }
 
 func weightiest(found map[string]classCandidate) []classCandidate {
-	all := smallsort.Sorted(maps.Values(found), func(a, b classCandidate) int {
+	all := slices.SortedFunc(maps.Values(found), func(a, b classCandidate) int {
 		return cmp.Or(cmp.Compare(b.Evicted, a.Evicted), cmp.Compare(len(b.Examples), len(a.Examples)), cmp.Compare(a.Keys, b.Keys))
 	})
 

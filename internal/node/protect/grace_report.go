@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
@@ -80,7 +79,7 @@ func (all uses) graced(r protection.Rule) (list []controlapi.GracedKeys) {
 		}
 	}
 
-	smallsort.Sort(list, func(a, b controlapi.GracedKeys) int {
+	slices.SortFunc(list, func(a, b controlapi.GracedKeys) int {
 		switch {
 		case a.Unsure == b.Unsure:
 			return strings.Compare(a.Keys, b.Keys)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -268,7 +267,7 @@ func (s *Service) prefixes(members []figures, silent []string, user keypattern.R
 		list[i].Advice = forAnyVersion(list[i].Advice, user)
 	}
 
-	smallsort.Stable(list, func(a, b controlapi.LoadedPrefix) int { return int(b.PerMinute.Duplicates - a.PerMinute.Duplicates) })
+	slices.SortStableFunc(list, func(a, b controlapi.LoadedPrefix) int { return int(b.PerMinute.Duplicates - a.PerMinute.Duplicates) })
 	return list
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -201,7 +200,7 @@ func (all uses) others(p keypattern.Pattern) (list []controlapi.OtherKeys) {
 		}
 	}
 
-	smallsort.Sort(list, func(a, b controlapi.OtherKeys) int { // the names of uses happen to sort so
+	slices.SortFunc(list, func(a, b controlapi.OtherKeys) int { // the names of uses happen to sort so
 		return cmp.Or(cmp.Compare(a.Use, b.Use), cmp.Compare(a.Keys, b.Keys))
 	})
 	return slices.Compact(list)

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -77,7 +76,7 @@ func (s *Service) activeMembers() (others []topology.Member) {
 		}
 	}
 
-	smallsort.Sort(others, func(a, b topology.Member) int { return cmp.Compare(a.Boot, b.Boot) })
+	slices.SortFunc(others, func(a, b topology.Member) int { return cmp.Compare(a.Boot, b.Boot) })
 	return others
 }
 
@@ -90,7 +89,7 @@ func (s *Service) readSeats() []seat {
 	}
 
 	var record seatsRecord
-	text, err := textfile.Read(s.path())
+	text, err := os.ReadFile(s.path())
 	if err == nil {
 		err = json.Unmarshal(text, &record)
 	}

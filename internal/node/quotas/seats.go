@@ -2,9 +2,9 @@ package quotas
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -60,7 +60,7 @@ func seatsOf(v *topology.View, absent absence.List) (seats []seat) {
 		}
 	}
 
-	smallsort.Sort(seats, func(a, b seat) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(seats, func(a, b seat) int { return cmp.Compare(a.ID, b.ID) })
 	return seats
 }
 
@@ -84,6 +84,6 @@ func completeMembers(v *topology.View, absent absence.List) (members []topology.
 		}
 	}
 
-	smallsort.Sort(members, func(a, b topology.Member) int { return a.ID.Compare(b.ID) })
+	slices.SortFunc(members, func(a, b topology.Member) int { return a.ID.Compare(b.ID) })
 	return members
 }

@@ -197,9 +197,8 @@ func TestSeatsOutlastARestartButNotDamage(t *testing.T) {
 	}
 
 	for text, seats := range map[string]int{
-		string(stored):                                                             3,
-		"\ufeff" + string(stored):                                                  3,
-		string(stored[:len(stored)/2]):                                             0,
+		string(stored):                 3,
+		string(stored[:len(stored)/2]): 0,
 		strings.Replace(string(stored), `"test"`, `"other"`, 1):                    0,
 		strings.Replace(string(stored), `"format":1`, `"format":2`, 1):             0,
 		strings.Replace(string(stored), `"weight":1`, `"weight":-1`, 1):            2,

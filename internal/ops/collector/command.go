@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -131,7 +130,7 @@ func (s *Service) read(members []diagnose.Member, q query, match func(id, addr s
 	})
 	g.lately = true
 	g.gather(members, firstWait)
-	return smallsort.Sorted(maps.Values(found), func(a, b *reply) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(found), func(a, b *reply) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // readNode asks a node itself, and if that fails everybody else.
@@ -232,6 +231,6 @@ func (s *Service) Gone() (out []controlapi.Gone) {
 			}
 		}
 	}
-	smallsort.Stable(out, func(a, b controlapi.Gone) int { return cmp.Compare(b.AtMS, a.AtMS) })
+	slices.SortStableFunc(out, func(a, b controlapi.Gone) int { return cmp.Compare(b.AtMS, a.AtMS) })
 	return out
 }

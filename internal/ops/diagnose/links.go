@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
@@ -93,7 +92,7 @@ func (s *draft) links() []Link {
 			l.AgeingSlots, l.OwedSlots = l.AgeingSlots+own.AgeingSlots, l.OwedSlots+own.OwedSlots
 		}
 	}
-	smallsort.Sort(all, func(a, b Link) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b Link) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -48,7 +47,7 @@ func (s *draft) losses() []controlapi.Loss {
 			l.Addrs = append(l.Addrs, e.Addr)
 		}
 	}
-	smallsort.Stable(all, func(a, b controlapi.Loss) int { return cmp.Compare(b.AtMS, a.AtMS) })
+	slices.SortStableFunc(all, func(a, b controlapi.Loss) int { return cmp.Compare(b.AtMS, a.AtMS) })
 	return all
 }
 

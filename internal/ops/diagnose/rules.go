@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -107,7 +106,7 @@ func (s *draft) judge() {
 	if len(s.found) == 0 {
 		s.found = append(s.found, *allWell(s))
 	}
-	smallsort.Stable(s.found, graver)
+	slices.SortStableFunc(s.found, graver)
 	s.TopFinding, s.Also = s.found[0], append(s.found[1:], s.Also...)
 }
 
@@ -142,7 +141,7 @@ func (s *draft) apply(r *rule) *Finding {
 	if len(all) == 0 {
 		return nil
 	}
-	smallsort.Stable(all, func(a, b Finding) int { return cmp.Or(graver(a, b), cmp.Compare(b.SinceMS, a.SinceMS)) })
+	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Or(graver(a, b), cmp.Compare(b.SinceMS, a.SinceMS)) })
 	f, subject := &all[0], Words{EN: all[0].Addr, ZH: all[0].Addr}
 	for _, other := range all {
 		f.Addrs = append(f.Addrs, other.Addr)

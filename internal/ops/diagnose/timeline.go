@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 )
@@ -39,7 +38,7 @@ func (s *draft) unusual(after int64) (out []watched) {
 			out = append(out, best)
 		}
 	}
-	smallsort.Stable(out, func(a, b watched) int { return cmp.Compare(a.since, b.since) })
+	slices.SortStableFunc(out, func(a, b watched) int { return cmp.Compare(a.since, b.since) })
 	return out[:min(len(out), maxUnusual)]
 }
 
@@ -137,7 +136,7 @@ func (s *draft) tell() {
 		}
 		s.order(began)
 	}
-	smallsort.Stable(s.Timeline, func(a, b Moment) int { return cmp.Compare(a.AtMS+a.WithinMS, b.AtMS+b.WithinMS) })
+	slices.SortStableFunc(s.Timeline, func(a, b Moment) int { return cmp.Compare(a.AtMS+a.WithinMS, b.AtMS+b.WithinMS) })
 	for i := range s.Timeline {
 		at := &s.Timeline[i]
 		at.Mark = string(rune('A' + i))
@@ -152,7 +151,7 @@ func (s *draft) tell() {
 		c.Mark = s.Timeline[slices.IndexFunc(s.Timeline, func(at Moment) bool { return at.Text == text })].Mark
 		s.Curves = append(s.Curves, c)
 	}
-	smallsort.Stable(s.Curves, func(a, b Curve) int { return cmp.Compare(a.Mark, b.Mark) })
+	slices.SortStableFunc(s.Curves, func(a, b Curve) int { return cmp.Compare(a.Mark, b.Mark) })
 	for _, w := range append(s.gauges(), s.watch(history.Commands), s.watch(history.Misses), s.watch(history.P99)) {
 		if !slices.Contains(unusual, w) {
 			s.Curves = append(s.Curves, s.curve(w, from))
@@ -170,7 +169,7 @@ func (s *draft) tellEvents(since int64) {
 			told = append(told, Moment{AtMS: e.AtMS, Node: e.Node, Text: e.Says})
 		}
 	}
-	smallsort.Stable(told, func(a, b Moment) int {
+	slices.SortStableFunc(told, func(a, b Moment) int {
 		return cmp.Compare(max(a.AtMS-since, since-a.AtMS), max(b.AtMS-since, since-b.AtMS))
 	})
 	s.Timeline = append(s.Timeline, told[:min(len(told), maxTold)]...)

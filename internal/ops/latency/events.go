@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
 // maxSamples bounds the samples of one event, as in Redis: one a second.
@@ -91,7 +89,7 @@ func (e *Events) All() (out []Latest) {
 	for kind, s := range e.kinds {
 		out = append(out, Latest{kind, s.list[len(s.list)-1], s.max})
 	}
-	smallsort.Sort(out, func(a, b Latest) int { return strings.Compare(a.Kind, b.Kind) })
+	slices.SortFunc(out, func(a, b Latest) int { return strings.Compare(a.Kind, b.Kind) })
 	return out
 }
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/bytesize"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -38,7 +38,7 @@ func (p *Proposal) Plan(nodes []Node, all *SlotContents) Plan {
 			moving[m.From] += c.Keys
 		}
 	}
-	for _, pair := range smallsort.Sorted(maps.Keys(flows), func(a, b [2]topology.NodeID) int {
+	for _, pair := range slices.SortedFunc(maps.Keys(flows), func(a, b [2]topology.NodeID) int {
 		return cmp.Or(a[0].Compare(b[0]), a[1].Compare(b[1]))
 	}) {
 		f := flows[pair]
@@ -145,7 +145,7 @@ func planNodes(out *Plan, v *topology.View, p *Proposal, all *SlotContents, node
 		}
 		return slots, keys, bytes
 	}
-	for _, id := range smallsort.Sorted(maps.Keys(ids), topology.NodeID.Compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(ids), topology.NodeID.Compare) {
 		e := PlanNode{ID: id.String(), Addr: cmp.Or(AddrIn(p.view, id), AddrIn(v, id)), MemoryLimit: limits[id.String()]}
 		e.SlotsBefore, e.KeysBefore, e.BytesBefore = sums(v, id)
 		e.SlotsAfter, e.KeysAfter, e.BytesAfter = sums(p.view, id)

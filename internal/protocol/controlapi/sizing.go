@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -47,7 +46,7 @@ type Booking struct {
 
 // SumCurves adds the curves of members up: each point is for all of them having that part of their memory.
 func SumCurves(nodes []NodeCurve, silent []string) Sizing {
-	smallsort.Sort(nodes, func(a, b NodeCurve) int { return cmp.Compare(a.Addr, b.Addr) })
+	slices.SortFunc(nodes, func(a, b NodeCurve) int { return cmp.Compare(a.Addr, b.Addr) })
 	out := Sizing{Nodes: nodes, Silent: silent}
 	var factors []CurvePoint
 	for i := range nodes {

@@ -5,13 +5,13 @@ import (
 	"hash/maphash"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
 const (
@@ -247,7 +247,7 @@ func (d *Detector) Rotate(length time.Duration) (top []Count, total int64) {
 		all, accesses = d.shards[i].rotate(all)
 		total += accesses
 	}
-	smallsort.Sort(all, func(a, b tally) int { return cmp.Compare(b.load(), a.load()) })
+	slices.SortFunc(all, func(a, b tally) int { return cmp.Compare(b.load(), a.load()) })
 	perSecond := 1 / length.Seconds()
 	total = int64(float64(total) * perSecond)
 	if d.load.Swap(total) > 0 || total > 0 {

@@ -16,7 +16,7 @@ var ruleTexts = map[string]string{
 	"* auto share=2.5% bytes=1234567": "* auto bytes=1234567 share=2.5%",
 	"a":                               "must be followed by never, ask",
 	"caf\xe9:* never":                 "not UTF-8",
-	"\ufeff# c\rpay:* never":          "pay:* never",
+	"\ufeff# c\r\npay:* never":        "pay:* never",
 	"user:[0-9]* never":               "no other wildcards",
 	"“pay”* never":                    "plain double quotes",
 	"\u200bpay* never":                "special characters",

@@ -3,12 +3,12 @@ package hotkey
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
@@ -125,7 +125,7 @@ func (t *Tracker) Tick(counts []Count, total int64) {
 		}
 		order = append(order, rank{key, l.Heat()})
 	}
-	smallsort.Sort(order, func(a, b rank) int { return cmp.Compare(b.heat, a.heat) })
+	slices.SortFunc(order, func(a, b rank) int { return cmp.Compare(b.heat, a.heat) })
 	t.top = nil
 	for _, k := range order[:min(len(order), 2*MaxKeys)] {
 		l := t.load(counted[k.key], total)
@@ -286,7 +286,7 @@ func (t *Tracker) Keys() (keys []Status) {
 	for _, e := range t.hot {
 		keys = append(keys, e.Status)
 	}
-	smallsort.Sort(keys, func(a, b Status) int { return cmp.Or(cmp.Compare(b.Heat(), a.Heat()), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(keys, func(a, b Status) int { return cmp.Or(cmp.Compare(b.Heat(), a.Heat()), cmp.Compare(a.Key, b.Key)) })
 	return keys
 }
 

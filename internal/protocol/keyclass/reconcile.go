@@ -2,9 +2,9 @@ package keyclass
 
 import (
 	"math"
+	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
@@ -29,7 +29,7 @@ func Reconcile(wanted []Class) (classes []Class) {
 		}
 	}
 
-	smallsort.Sort(classes, func(a, b Class) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(classes, func(a, b Class) int { return strings.Compare(a.Name, b.Name) })
 	shrinkQuotas(classes)
 	return classes
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -73,7 +72,7 @@ func comparePins(a, b *PinRecord) int {
 // records in any order end with the same ones. It changes neither argument.
 func MergePins(a, b []PinRecord) []PinRecord {
 	all := slices.Concat(a, b)
-	smallsort.Sort(all, func(x, y PinRecord) int {
+	slices.SortFunc(all, func(x, y PinRecord) int {
 		return cmp.Or(cmp.Compare(x.Slot, y.Slot), comparePins(&y, &x)) // latest first
 	})
 	return slices.CompactFunc(all, func(x, y PinRecord) bool { return x.Slot == y.Slot })
@@ -102,7 +101,7 @@ func ResolvePins(records []PinRecord, members []Member) []ring.Pin {
 		for _, id := range r.Nodes {
 			choices = append(choices, choice{id, xxh3.HashSeed(id[:], uint64(r.Slot))})
 		}
-		smallsort.Sort(choices, choice.before)
+		slices.SortFunc(choices, choice.before)
 		if slices.ContainsFunc(choices, func(c choice) bool { return presence[c.id] > 0 }) {
 			choices = slices.DeleteFunc(slices.Compact(choices), func(c choice) bool { return presence[c.id] == 0 })
 		} else {
@@ -215,7 +214,7 @@ func (v *View) canonicalPins(pins []ring.Pin) ([]ring.Pin, error) {
 		}
 		out[i].Node = id.String()
 	}
-	smallsort.Stable(out, func(a, b ring.Pin) int { return cmp.Compare(a.Slot, b.Slot) })
+	slices.SortStableFunc(out, func(a, b ring.Pin) int { return cmp.Compare(a.Slot, b.Slot) })
 	full := map[string]bool{}
 	for i := range v.members {
 		if m := &v.members[i]; m.Presence() == 1 {

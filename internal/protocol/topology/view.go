@@ -19,7 +19,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -94,7 +93,7 @@ type View struct {
 // error wraps errs.ErrConfig and names every fault.
 func NewView(p Params, place ring.Placement, members []Member, pins []ring.Pin) (*View, error) {
 	v := &View{params: p.WithDefaults(), place: place, members: slices.Clone(members)}
-	smallsort.Stable(v.members, func(a, b Member) int { return a.ID.Compare(b.ID) })
+	slices.SortStableFunc(v.members, func(a, b Member) int { return a.ID.Compare(b.ID) })
 	var pinFault error
 	v.pins, pinFault = v.canonicalPins(pins)
 	if fault := errors.Join(v.checkParams(), v.checkMembers(), pinFault); fault != nil {

@@ -2,9 +2,8 @@ package loader
 
 import (
 	"math"
+	"slices"
 	"time"
-
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 )
 
 const (
@@ -116,7 +115,7 @@ func (o *outcomes) logLikelihood() float64 {
 // refusedFrom looks for a company in which most loads fail, while far fewer do in a smaller one. It is a
 // likelihood-ratio test of each way to divide the samples, which it sorts.
 func refusedFrom(samples []sample) (company int, found bool) {
-	smallsort.Sort(samples, func(a, b sample) int { return a.company - b.company })
+	slices.SortFunc(samples, func(a, b sample) int { return a.company - b.company })
 	var total, below outcomes
 	for _, s := range samples {
 		total.add(s)

@@ -2,10 +2,10 @@ package nearcache
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -110,6 +110,6 @@ func (c *Cache) unseen(in scope, span time.Duration) (counts []hotkey.Count) {
 			take(name, 0, 0)
 		}
 	}
-	smallsort.Sort(counts, func(a, b hotkey.Count) int { return cmp.Compare(b.Reads, a.Reads) })
+	slices.SortFunc(counts, func(a, b hotkey.Count) int { return cmp.Compare(b.Reads, a.Reads) })
 	return counts
 }

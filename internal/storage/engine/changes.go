@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
@@ -113,7 +112,7 @@ func (c *Changes) ForgetFlushes(until int64) (forgot bool) {
 // JoinDBFlushes returns the later flush of each database. It changes neither list.
 func JoinDBFlushes(a, b []DBFlush) []DBFlush {
 	all := slices.Concat(a, b)
-	smallsort.Sort(all, func(x, y DBFlush) int { return cmp.Or(cmp.Compare(x.DB, y.DB), cmp.Compare(y.At, x.At)) })
+	slices.SortFunc(all, func(x, y DBFlush) int { return cmp.Or(cmp.Compare(x.DB, y.DB), cmp.Compare(y.At, x.At)) })
 	return slices.CompactFunc(all, func(x, y DBFlush) bool { return x.DB == y.DB })
 }
 

@@ -10,7 +10,6 @@ import (
 	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
@@ -104,7 +103,7 @@ func (c *conversion) run() error {
 			}
 		}
 	}
-	smallsort.Sort(all, func(a, b place) int { return cmp.Compare(a.g.born, b.g.born) })
+	slices.SortFunc(all, func(a, b place) int { return cmp.Compare(a.g.born, b.g.born) })
 	c.segment = make([]byte, 1<<c.old.arena.ChunkShift+maxBody) // a dead record may be half a header
 	for _, p := range all {
 		if err := c.copySegment(p.s, p.g); err != nil {

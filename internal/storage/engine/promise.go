@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/eviction"
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -94,12 +93,12 @@ func (e *Engine) newPromises(classes []keyclass.Class) *promises {
 	}
 
 	narrowest := func(a, b classPattern) int { return keypattern.Compare(a.Pattern, b.Pattern) }
-	smallsort.Sort(t.patterns, narrowest)
+	slices.SortFunc(t.patterns, narrowest)
 	t.patterns = append(t.patterns, yielding...)
 	if e.classes != nil && e.KeepsReplicas() {
 		named := len(t.patterns)
 		t.addRanked(e.classes.list)
-		smallsort.Sort(t.patterns[named:], narrowest)
+		slices.SortFunc(t.patterns[named:], narrowest)
 	}
 
 	t.accounts = make([]classAccounts, len(classes)+len(t.ranked))
@@ -122,7 +121,7 @@ func (t *promises) addRanked(list []eviction.Class) {
 		}
 	}
 
-	smallsort.Stable(t.ranked, func(a, b int) int { return cmp.Compare(list[b].Rank, list[a].Rank) })
+	slices.SortStableFunc(t.ranked, func(a, b int) int { return cmp.Compare(list[b].Rank, list[a].Rank) })
 	for n, i := range t.ranked {
 		t.patterns = append(t.patterns, classPattern{keypattern.Pattern{Key: list[i].Prefix, Prefix: true}, len(t.classes) + n})
 	}

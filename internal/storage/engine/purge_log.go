@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
@@ -57,7 +56,7 @@ func JoinPurges(a, b []Purge) []Purge {
 	for prefix, at := range latest {
 		all = append(all, Purge{prefix, at})
 	}
-	smallsort.Sort(all, func(x, y Purge) int {
+	slices.SortFunc(all, func(x, y Purge) int {
 		return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.DB, y.DB), cmp.Compare(x.Text, y.Text))
 	})
 	for i := 0; len(all) > MaxPurges && i < len(all); {

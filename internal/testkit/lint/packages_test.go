@@ -61,13 +61,11 @@ var Limits = []Limit{
 		Why: "the reading that needs it notices a suspend, so no timer has to be on time"},
 	{Path: "internal/lib/retryset", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "failed deletes are kept in one way; when to repeat them is the caller's rule"},
-	{Path: "internal/lib/smallsort", NoGo: true,
-		Why: "an embedder's binary has one sort for all reports"},
 	{Path: "internal/lib/twogen", NoStd: []string{"net", "time", "context", "sync"}, NoGo: true,
 		Why: "bounded maps forget in one way, under the caller's lock"},
 	{Path: "internal/lib/glob", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "patterns of clients are matched in many packages, and in each their time must be bounded alike"},
-	{Path: "internal/lib/textfile", NoStd: []string{"net", "time", "context"}, NoGo: true,
+	{Path: "internal/lib/textfile", Modules: []string{"golang.org/x/text"}, NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "files that people edit are read in several packages, and each must accept the same encodings"},
 
 	{Path: "internal/protocol/absence", NoStd: []string{"net", "context"}, NoGo: true,
@@ -260,7 +258,7 @@ var Limits = []Limit{
 	{Path: "internal/lab/fleet", NoGo: true,
 		Never: []string{"internal/node", "internal/transport/server"},
 		Why:   "whatever starts real nodes means the same by a settled cluster"},
-	{Path: "internal/lab/workload", Modules: []string{xz, xTime, xSync, "github.com/klauspost/compress", "golang.org/x/text"},
+	{Path: "internal/lab/workload", Modules: []string{xz, xTime, xSync, "github.com/klauspost/compress"},
 		Never: []string{"internal/node", "internal/transport/server"},
 		Why:   "load comes from outside, over the wire, as a user's does"},
 

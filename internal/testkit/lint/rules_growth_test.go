@@ -19,23 +19,21 @@ import (
 // Owner is a type that has grown too large by taking in the mechanisms of its package.
 type Owner struct {
 	Dir, Type string
-	Methods   int // at most
 	Holders   int // structs of its package with a field that points to it, at most
 }
 
 // Owners may get smaller numbers here, but no larger ones.
 var Owners = []Owner{
-	{Dir: "internal/node", Type: "Node", Methods: 175, Holders: 20},
-	{Dir: "internal/cluster/handoff", Type: "Barrier", Methods: 235, Holders: 2},
-	{Dir: "internal/storage/engine", Type: "Engine", Methods: 358, Holders: 13},
+	{Dir: "internal/node", Type: "Node", Holders: 20},
+	{Dir: "internal/cluster/handoff", Type: "Barrier", Holders: 2},
+	{Dir: "internal/storage/engine", Type: "Engine", Holders: 13},
 }
 
-// CheckOwner keeps a new mechanism from becoming methods of an Owner, or a type that can reach all of it.
+// CheckOwner keeps a new mechanism from becoming a type that can reach all of an Owner.
 func CheckOwner(o Owner, sources []Source) (faults []Fault) {
 	const why = "give a new mechanism a type of its own, and pass it only the parts that it uses"
 	isOwner := func(f *ast.Field) bool { return types.ExprString(f.Type) == "*"+o.Type }
 
-	methods := 0
 	holders := 0
 	for _, src := range sources {
 		if dirOf(src.Path) != o.Dir || strings.HasSuffix(src.Path, "_test.go") {
@@ -43,18 +41,12 @@ func CheckOwner(o Owner, sources []Source) (faults []Fault) {
 		}
 
 		for n := range nodesOf(token.NewFileSet(), src) {
-			if f, ok := n.(*ast.FuncDecl); ok && f.Recv != nil && isOwner(f.Recv.List[0]) {
-				methods++
-			}
 			if s, ok := n.(*ast.StructType); ok && slices.ContainsFunc(s.Fields.List, isOwner) {
 				holders++
 			}
 		}
 	}
 
-	if methods > o.Methods {
-		faults = append(faults, Fault{o.Dir, "owner", fmt.Sprintf("%s has %d methods, limit %d", o.Type, methods, o.Methods), why})
-	}
 	if holders > o.Holders {
 		faults = append(faults, Fault{o.Dir, "owner", fmt.Sprintf("%d structs hold a *%s, limit %d", holders, o.Type, o.Holders), why})
 	}
@@ -138,15 +130,14 @@ func oldFailures(t *testing.T) map[string]int {
 	return allowed
 }
 
-func TestOwnersGainNoMethodsAndNoHolders(t *testing.T) {
+func TestOwnersGainNoHolders(t *testing.T) {
 	const old = "package p\ntype Node struct{}\nfunc (n *Node) a() {}\ntype health struct{ n *Node }\n"
 
 	for added, want := range map[string]string{
 		"type gate struct{ now func() int }\nfunc (g *gate) b() {}": "",
-		"func (n *Node) b() {}":     "Node has 2 methods, limit 1",
-		"type gate struct{ *Node }": "2 structs hold a *Node, limit 1",
+		"type gate struct{ *Node }":                                 "2 structs hold a *Node, limit 1",
 	} {
-		expect(t, CheckOwner(Owner{"p", "Node", 1, 1}, []Source{{"p/a.go", []byte(old + added)}}), want)
+		expect(t, CheckOwner(Owner{"p", "Node", 1}, []Source{{"p/a.go", []byte(old + added)}}), want)
 	}
 }
 

@@ -8,8 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-
-	"github.com/ringcache/ringcache/internal/lib/textfile"
 )
 
 // Nodes do not compare the names in each other's certificates, but proxies and cluster clients do. So a node
@@ -47,7 +45,7 @@ func CheckAddress(file string, hosts []string) string {
 		return ""
 	}
 
-	text, _ := textfile.Read(file)
+	text, _ := os.ReadFile(file)
 	block, rest := pem.Decode(text)
 	for block != nil && block.Type != "CERTIFICATE" { // the key may come first
 		block, rest = pem.Decode(rest)

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/netip"
-
-	"github.com/ringcache/ringcache/internal/lib/smallsort"
+	"slices"
 )
 
 // ClientLoad is what the open connections of one host have sent.
@@ -38,7 +37,7 @@ func (s *Server) TakeHeaviest(most int) []ClientLoad {
 		byHost[from] = load
 	}
 
-	loads := smallsort.Sorted(maps.Values(byHost), func(a, b ClientLoad) int { return cmp.Compare(b.Share, a.Share) })
+	loads := slices.SortedFunc(maps.Values(byHost), func(a, b ClientLoad) int { return cmp.Compare(b.Share, a.Share) })
 	loads = loads[:min(len(loads), most)]
 	for i := range loads {
 		loads[i].Share /= total

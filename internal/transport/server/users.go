@@ -3,8 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,19 +75,7 @@ func readUsers(path string) (string, error) {
 // writeUsers replaces the file in one step, so that a crash leaves the old or the
 // new one.
 func writeUsers(path string, lines []string) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".users-*") // mode 0600
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(strings.Join(lines, "\n") + "\n")
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	return textfile.Replace(path, []byte(strings.Join(lines, "\n")+"\n"))
 }
 
 // Users returns the server's users.

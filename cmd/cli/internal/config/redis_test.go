@@ -153,7 +153,7 @@ func TestRewriteKeepsARedisConf(t *testing.T) {
 	const want = "maxclients 1\ninclude more\n# why\nmaxmemory 2gb\n" + rewriteHead + "\nmaxclients 3\nrequirepass \"a b\"\nmaxmemory-policy allkeys-lru\n"
 	for range 2 {
 		err := c.Rewrite(map[string]string{"max-memory": "2gb", "max-clients": "3", "password": "a b", "policy": "lru"})
-		if got, _ := os.ReadFile("redis.conf"); err != nil || string(got) != strings.ReplaceAll(want, "\n", "\r\n") {
+		if got, _ := os.ReadFile("redis.conf"); err != nil || string(got) != want {
 			t.Fatalf("%q, %v", got, err)
 		}
 	}

@@ -35,36 +35,22 @@ func (c *Config) Rewrite(values map[string]string) error {
 	if err != nil {
 		return err
 	}
-	old, err := os.ReadFile(path)
+	old, err := textfile.ReadUpTo(path, maxFile)
 	if err != nil {
 		return err
 	}
-	plain := textfile.Decode(old)
-	text, err := c.rewrittenWithUsers(path, plain, values)
-	if err != nil || text == string(plain) {
+	text, err := c.rewrittenWithUsers(path, old, values)
+	if err != nil || text == string(old) {
 		return err
 	}
 	if _, err := c.loadDraft(text); err != nil {
 		return err
 	}
-	if slices.Contains(old, '\r') {
-		text = strings.ReplaceAll(text, "\n", "\r\n")
-	}
 	mode := os.FileMode(0o600)
 	if info, err := os.Stat(path); err == nil {
 		mode = info.Mode().Perm()
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name()) // fails once it was renamed
-	_, err = tmp.WriteString(text)
-	err = errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), path)
+	return textfile.ReplaceWithMode(path, []byte(text), mode)
 }
 
 // loadDraft returns the configuration of the next start, if the file had this text.
