@@ -13,10 +13,6 @@ var (
 	ErrTimeout = errs.ErrTimeout
 	// ErrOverloaded: a local limit refused the call before anything was sent.
 	ErrOverloaded = errs.ErrShed
-	// ErrShed is the older name of ErrOverloaded.
-	//
-	// Deprecated: Use ErrOverloaded.
-	ErrShed = errs.ErrShed
 	// ErrTooLarge: a key or value is above its limit.
 	ErrTooLarge = errs.ErrTooLarge
 	// ErrNoMemory: memory is full and the policy is noeviction.

@@ -23,7 +23,7 @@ const (
 // caches of groups. The context of a LoadFunc is one.
 func Fresh(ctx context.Context) context.Context { return nearcache.Fresh(ctx) }
 
-// AllowNear returns a context in which Get, MGet and GetMany may answer a hot key of another node
+// AllowNear returns a context in which Get and MGet may answer a hot key of another node
 // from the near cache. Fresh prevails.
 func AllowNear(ctx context.Context) context.Context { return nearcache.Allow(ctx) }
 
@@ -94,7 +94,7 @@ func (r *Node) Remove(ctx context.Context, keys ...string) (int, error) {
 // Expire gives a key a new TTL and reports whether the key exists. A ttl of 0 removes
 // the TTL, and a negative one is ErrConfig.
 func (r *Node) Expire(ctx context.Context, key string, ttl time.Duration) (bool, error) {
-	err := r.Touch(ctx, key, ttl)
+	err := r.n.Touch(ctx, key, min(ttl, maxTTL))
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}
@@ -106,23 +106,4 @@ func (r *Node) Expire(ctx context.Context, key string, ttl time.Duration) (bool,
 // the sum would overflow.
 func (r *Node) Incr(ctx context.Context, key string, delta int64) (int64, error) {
 	return r.n.Incr(ctx, key, delta)
-}
-
-// GetMany is like [Node.MGet], but returns a map of the keys that were found.
-//
-// Deprecated: Use MGet.
-func (r *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, error) {
-	return r.n.GetMany(ctx, keys...)
-}
-
-// Delete removes one key and reports whether it existed.
-//
-// Deprecated: Use [Node.Remove].
-func (r *Node) Delete(ctx context.Context, key string) (bool, error) { return r.n.Delete(ctx, key) }
-
-// Touch is like [Node.Expire], but returns ErrNotFound for a missing key.
-//
-// Deprecated: Use Expire.
-func (r *Node) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	return r.n.Touch(ctx, key, min(ttl, maxTTL))
 }

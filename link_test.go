@@ -56,7 +56,7 @@ func TestClusterLinkOverRealSockets(t *testing.T) {
 				}
 			}
 			await(nodes[1], nil)
-			_, err = nodes[1].Delete(ctx, "k")
+			_, err = nodes[1].Remove(ctx, "k")
 			await(nodes[0], ErrNotFound)
 		})
 	}

@@ -160,7 +160,7 @@ func TestLinkedClustersCrossProtectedModeAndStrangersDoNot(t *testing.T) {
 	}
 
 	await(sides[1], nil)
-	if _, err := sides[1].Delete(t.Context(), "k"); err != nil {
+	if _, err := sides[1].Remove(t.Context(), "k"); err != nil {
 		t.Fatal(err)
 	}
 	await(sides[0], ErrNotFound)

@@ -104,9 +104,9 @@ func TestManyNodesInOneProcess(t *testing.T) {
 		t.Errorf("%d IDs", len(ids))
 	}
 	for _, n := range nodes {
-		found, err := n.GetMany(t.Context(), "key0", "key1", "key2", "absent")
-		if err != nil || len(found) > 3 {
-			t.Errorf("%d values, %v", len(found), err)
+		found, err := n.MGet(t.Context(), "key0", "key1", "key2", "absent")
+		if (err != nil) || (len(found) != 4) || (found[3] != nil) {
+			t.Errorf("MGet gives %q, %v; want four places, the last one empty", found, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

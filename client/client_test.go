@@ -41,13 +41,13 @@ func TestBasics(t *testing.T) {
 			if v, err := c.Get(ctx, k); err != nil || string(v) != "v" {
 				t.Errorf("GET = %q, %v", v, err)
 			}
-			if ok, err := c.Touch(ctx, k, time.Minute); !ok || err != nil {
+			if ok, err := c.Expire(ctx, k, time.Minute); !ok || err != nil {
 				t.Errorf("touch: %v, %v", ok, err)
 			}
-			if n, err := c.Del(ctx, k); n != 1 || err != nil {
+			if n, err := c.Remove(ctx, k); n != 1 || err != nil {
 				t.Errorf("del: %d, %v", n, err)
 			}
-			if ok, err := c.Touch(ctx, k, time.Minute); ok || err != nil {
+			if ok, err := c.Expire(ctx, k, time.Minute); ok || err != nil {
 				t.Errorf("touch of an absent key: %v, %v", ok, err)
 			}
 			if n, err := c.Incr(ctx, k, -5); n != -5 || err != nil {
@@ -96,7 +96,7 @@ func TestServerErrors(t *testing.T) {
 				},
 				"SET": func() error { return c.Set(t.Context(), "k", []byte("v"), 0) },
 				"DEL": func() error {
-					_, err := c.Del(t.Context(), "k")
+					_, err := c.Remove(t.Context(), "k")
 					return err
 				},
 				"INCRBY": func() error {
@@ -186,7 +186,7 @@ func TestMany(t *testing.T) {
 		if _, err := c.GetMany(ctx, oneSlot); err != nil || c.Stats().Calls-before != 3 {
 			t.Errorf("%d requests for 513 keys of one slot, want 256 keys in each: %v", c.Stats().Calls-before, err)
 		}
-		if n, err := c.Del(ctx, append(keys, "absent", keys[1])...); n != len(items) || err != nil {
+		if n, err := c.Remove(ctx, append(keys, "absent", keys[1])...); n != len(items) || err != nil {
 			t.Errorf("deleted %d, %v", n, err)
 		}
 		if got, err := c.GetMany(ctx, nil); err != nil || len(got) != 0 {
@@ -228,7 +228,7 @@ func TestGetManyPartial(t *testing.T) {
 		if !errors.As(err, &be) || len(be.Failed) != 1 || be.Failed[bad[0]] == nil {
 			t.Errorf("SetMany: %v", err)
 		}
-		n, err := c.Del(t.Context(), good[0], good[1], bad[0])
+		n, err := c.Remove(t.Context(), good[0], good[1], bad[0])
 		if !errors.As(err, &be) || n != 2 || len(be.Failed) != 1 {
 			t.Errorf("Del: %d, %v", n, err)
 		}
@@ -241,10 +241,6 @@ func TestArgumentFaults(t *testing.T) {
 		calls := map[string]func() error{
 			"negative ttl":         func() error { return c.Set(ctx, "k", nil, -1) },
 			"negative ttl of many": func() error { return c.SetMany(ctx, map[string][]byte{"k": nil}, -1) },
-			"touch without ttl": func() error {
-				_, err := c.Touch(ctx, "k", 0)
-				return err
-			},
 			"ttl and keep": func() error {
 				_, err := c.SetWith(ctx, "k", nil, client.SetOptions{TTL: 1, KeepTTL: true})
 				return err
@@ -303,7 +299,7 @@ func TestOpErrorText(t *testing.T) {
 	if err.Error() != want {
 		t.Errorf("%s", err)
 	}
-	be := &client.BatchError{Op: "GET", Total: 3, Failed: map[string]error{"b": client.ErrShed, "a": client.ErrTimeout}}
+	be := &client.BatchError{Op: "GET", Total: 3, Failed: map[string]error{"b": client.ErrOverloaded, "a": client.ErrTimeout}}
 	if got := be.Error(); got != "GET: 2 of 3 keys failed; the first: deadline exceeded" {
 		t.Errorf("%s", got)
 	}

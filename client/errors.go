@@ -24,10 +24,6 @@ var (
 	ErrTimeout = errs.ErrTimeout
 	// ErrOverloaded: a local limit refused the call before anything was sent.
 	ErrOverloaded = errs.ErrShed
-	// ErrShed is the older name of ErrOverloaded.
-	//
-	// Deprecated: Use ErrOverloaded.
-	ErrShed = errs.ErrShed
 	// ErrTooLarge: the server refused the size of a key or value.
 	ErrTooLarge = errs.ErrTooLarge
 	// ErrNoMemory: the server is full and does not evict.

@@ -107,8 +107,7 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([][]byte, error) {
 	return values, err
 }
 
-// GetMany is MGet with the values in a map that leaves out missing keys. Prefer
-// [Client.MGet], which has the same form on an embedded node and in package local.
+// GetMany is MGet with the values in a map that leaves out missing keys.
 func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
 	hot, cold := c.beginManyNear(ctx, keys)
 	groups, total := bySlot(cold)
@@ -186,11 +185,6 @@ func (c *Client) SetMany(ctx context.Context, items map[string][]byte, ttl time.
 	}
 	return f.err()
 }
-
-// Del is the older name of [Client.Remove].
-//
-// Deprecated: Use Remove.
-func (c *Client) Del(ctx context.Context, keys ...string) (int, error) { return c.Remove(ctx, keys...) }
 
 // Remove deletes keys and returns how many existed. Keys of several owners are
 // removed in parallel, under one total deadline; a *BatchError names those that

@@ -20,7 +20,7 @@ func runsOnce(t *testing.T, addr string, texts ...string) {
 	c := open(t, addr, func(o *client.Options) { o.Timeout = time.Minute })
 	const script = "redis.call('incr', KEYS[1]) return redis.error_reply(ARGV[1])"
 	for _, text := range texts {
-		if _, err := c.Del(t.Context(), "runs"); err != nil {
+		if _, err := c.Remove(t.Context(), "runs"); err != nil {
 			t.Fatal(err)
 		}
 		_, err := c.Do(t.Context(), "EVAL", script, 1, "runs", text)

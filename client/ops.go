@@ -213,15 +213,6 @@ func (c *Client) persist(ctx context.Context, key string) (bool, error) {
 	return v.Bool(), err
 }
 
-// Touch is Expire for a positive ttl only. Prefer [Client.Expire], which has the
-// same form on an embedded node and in package local.
-func (c *Client) Touch(ctx context.Context, key string, ttl time.Duration) (bool, error) {
-	if ttl <= 0 {
-		return false, invalid("PEXPIRE", key, "time to live %v is not positive; Remove deletes a key", ttl)
-	}
-	return c.Expire(ctx, key, ttl)
-}
-
 // Incr adds delta, which may be negative, to the integer at key, taking an
 // absent key for 0, and returns the sum. The time to live stays. It is never
 // repeated once it was sent, so it may fail with ErrUnavailable although it was

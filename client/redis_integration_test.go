@@ -18,7 +18,7 @@ func TestAgainstRedis(t *testing.T) {
 	if err := c.Set(ctx, "k", []byte("v"), time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := c.Touch(ctx, "k", 2*time.Hour); !ok || err != nil {
+	if ok, err := c.Expire(ctx, "k", 2*time.Hour); !ok || err != nil {
 		t.Errorf("touch: %v, %v", ok, err)
 	}
 	v, err := c.Do(ctx, "PTTL", "k")
@@ -133,7 +133,7 @@ func TestAgainstRedisCluster(t *testing.T) {
 			t.Fatalf("%s = %q", k, got[k])
 		}
 	}
-	if n, err := c.Del(t.Context(), keys...); n != len(keys) || err != nil {
+	if n, err := c.Remove(t.Context(), keys...); n != len(keys) || err != nil {
 		t.Errorf("deleted %d, %v", n, err)
 	}
 	cacheOnForeignServer(t, addrs[0])

@@ -14,8 +14,8 @@ func TestFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, why := c.TakenOver(); n != 0 || why != "" {
-		t.Errorf("a new file: %d, %q", n, why)
+	if got := c.Restored(); got != (Restored{}) {
+		t.Errorf("a new file has restored %+v, want nothing and no error", got)
 	}
 	for i := range 1000 {
 		ttl := time.Duration(0)
@@ -33,8 +33,8 @@ func TestFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if n, why := c.TakenOver(); n != 1000 || why != "" {
-		t.Errorf("taken over: %d, %q", n, why)
+	if got := c.Restored(); got != (Restored{Entries: 1000}) {
+		t.Errorf("restored %+v, want 1000 entries", got)
 	}
 	for i := range 1000 {
 		if v, ok := c.Get(nil, []byte(strconv.Itoa(i))); !ok || string(v) != "v"+strconv.Itoa(i) {

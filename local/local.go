@@ -252,17 +252,6 @@ func (c *Bytes) Restored() Restored {
 	return Restored{Entries: a.Entries}
 }
 
-// TakenOver is the older form of Restored.
-//
-// Deprecated: Use Restored.
-func (c *Bytes) TakenOver() (entries int64, whyNone string) {
-	r := c.Restored()
-	if r.Err != nil {
-		return 0, r.Err.Error()
-	}
-	return r.Entries, ""
-}
-
 // Close frees all entries, or leaves them in Options.File, and returns after the cache's goroutine has ended.
 // Reads find nothing afterwards, and writes report ErrClosed. Further calls wait for
 // the end of the first one.

@@ -36,11 +36,6 @@ const (
 	maxIdleStates = 16       // interpreters that are kept for reuse
 )
 
-// MaxInstructions is a number of instructions that every script may execute.
-//
-// Deprecated: Scripts may do more; the bound is MaxSteps.
-const MaxInstructions = 1 << 20
-
 // Engine implements ringcache.Scripts. It is safe for concurrent use.
 type Engine struct {
 	log    *slog.Logger

@@ -106,8 +106,6 @@ type Replication struct {
 	Reads     uint64 // answered from copies
 	Takeovers int    // slots whose copies became the content after a death
 	KeptSlots int    // slots whose copies became the content in a handoff
-
-	MirrorReads int64 // the setting mirror-reads, which has no effect
 }
 
 // Target is a member that holds copies of this node's slots.

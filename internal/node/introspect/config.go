@@ -28,12 +28,12 @@ const (
 
 // config is the table of CONFIG, and the values that have no other home.
 type config struct {
-	params                  map[string]param
-	password, save          atomic.Pointer[string]
-	maxClients, mirrorReads atomic.Int64
-	changed                 sync.Map   // the names that were set since the start
-	rewriting               sync.Mutex // one CONFIG REWRITE at a time
-	firstUsers              []string   // at the start; nil once CONFIG REWRITE has written others
+	params         map[string]param
+	password, save atomic.Pointer[string]
+	maxClients     atomic.Int64
+	changed        sync.Map   // the names that were set since the start
+	rewriting      sync.Mutex // one CONFIG REWRITE at a time
+	firstUsers     []string   // at the start; nil once CONFIG REWRITE has written others
 }
 
 // params is the table of CONFIG GET and SET. A row has the configuration key that
@@ -63,9 +63,8 @@ func (s *Service) params() map[string]param {
 		"maxclients":       variable("max-clients", c.maxClients.Load, integer(1, maxClients), s.setMaxClients),
 		"requirepass":      variable("password", func() string { return *c.password.Load() }, anyText, s.setPassword),
 
-		"warm-rate":    limitOrAuto("warm-rate", warmRate, upTo(math.MaxInt32), func(v int64) { moves.SetRate(int(v), int(warmBytes())) }),
-		"warm-bytes":   limitOrAuto("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
-		"mirror-reads": variable("mirror-reads", c.mirrorReads.Load, upTo(100), s.setMirrorReads),
+		"warm-rate":  limitOrAuto("warm-rate", warmRate, upTo(math.MaxInt32), func(v int64) { moves.SetRate(int(v), int(warmBytes())) }),
+		"warm-bytes": limitOrAuto("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
 
 		"spared-collections": variable("spared-collections", eng.LastingPercent, parseSparedPercent, eng.SetLastingPercent),
 
@@ -131,7 +130,6 @@ func (s *Service) openConfig() {
 	s.setSavePoints(s.o.Save)
 	s.setPassword(s.o.Password)
 	s.setMaxClients(int64(s.o.MaxClients))
-	s.setMirrorReads(int64(s.o.MirrorReads))
 }
 
 func (s *Service) setPassword(password string) {
@@ -146,13 +144,6 @@ func (s *Service) setMaxClients(count int64) {
 		count = int64(s.server.SetMaxClients(int(count)))
 	}
 	s.config.maxClients.Store(count)
-}
-
-func (s *Service) setMirrorReads(share int64) {
-	s.config.mirrorReads.Store(share)
-	if share != 0 {
-		s.o.Logger.Warn("mirror-reads has no effect any more; remove the setting", "value", share)
-	}
 }
 
 var configHelp = []string{

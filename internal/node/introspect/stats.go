@@ -68,7 +68,7 @@ func (s *Service) snapshot(want info.Selection) *stats.Node {
 		st.Commands = s.rec.commands()
 	}
 	s.o.Node.FillStats(st, want)
-	c.Limit, st.Replication.MirrorReads = s.config.maxClients.Load(), s.config.mirrorReads.Load()
+	c.Limit = s.config.maxClients.Load()
 	return st
 }
 

@@ -356,8 +356,6 @@ func replication(s *stats.Node) []Field {
 		field("ringcache_replica_gaps", r.Gaps),
 		field("ringcache_replica_reads", r.Reads),
 		field("ringcache_replica_takeovers", r.Takeovers),
-		field("ringcache_mirror_reads", r.MirrorReads),
-		field("ringcache_mirror_sent", 0),
 		field("ringcache_handoff_kept_slots", r.KeptSlots),
 	}, each...)
 }

@@ -46,18 +46,6 @@ func TestCopiesAreKept(t *testing.T) {
 	})
 }
 
-// TestMirrorReadsIsStillAccepted: the setting has no effect, and keeps its range and value.
-func TestMirrorReadsIsStillAccepted(t *testing.T) {
-	simulate(t, func(t *testing.T, s *Sim) {
-		s.Add("a")
-		if v := s.Do("a", "CONFIG", "SET", "mirror-reads", "101"); v.Err() == nil {
-			t.Error("101 is accepted")
-		}
-		wantText(t, s.Do("a", "CONFIG", "SET", "mirror-reads", "100"), "OK")
-		wantText(t, s.Do("a", "CONFIG", "GET", "mirror-reads").Elems[1], "100")
-	})
-}
-
 // The drain of a primary has one step, so it is over before the next primary has claimed what the old one keeps.
 func TestRemovedPrimaryStaysUntilItsKeysHaveAnotherReplica(t *testing.T) {
 	dir := t.TempDir()

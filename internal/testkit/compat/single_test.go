@@ -140,9 +140,9 @@ func TestSingleGrowsIntoACluster(t *testing.T) {
 	first = open(o, nil, "")
 	second := open(ringcache.Options{Addr: o.Addr, Seeds: []string{first.Addr()}, JoinSteps: 1}, nil, "")
 	poll(t, "keys move", func() bool { return second.Stats().Keys.WithTTL > 200 && second.Stats().Handoff.ImportingSlots == 0 })
-	//lint:ignore SA1019 the map counts the keys that were found
-	if got, err := second.GetMany(t.Context(), keys...); len(got) != len(keys) {
-		t.Fatalf("%d of %d keys are left: %v", len(got), len(keys), err)
+	values, err := second.MGet(t.Context(), keys...)
+	if lost := slices.IndexFunc(values, func(value []byte) bool { return value == nil }); (lost >= 0) || (err != nil) {
+		t.Fatalf("all keys should be left; the first that is lost has number %d: %v", lost, err)
 	}
 	first.Close()
 	o.Single = true

@@ -117,8 +117,8 @@ type bytesCache interface {
 	MGet(ctx context.Context, keys ...string) ([][]byte, error)
 }
 
-func plainReads(c bytesCache, getMany func(context.Context, []string) (map[string][]byte, error)) map[string]reader {
-	return map[string]reader{
+func plainReads(c bytesCache) map[string]reader {
+	reads := map[string]reader{
 		"Get": func(ctx context.Context) (string, error) {
 			value, err := c.Get(ctx, hotKey)
 			return string(value), err
@@ -127,11 +127,16 @@ func plainReads(c bytesCache, getMany func(context.Context, []string) (map[strin
 			values, err := c.MGet(ctx, "cold", hotKey)
 			return string(values[1]), err
 		},
-		"GetMany": func(ctx context.Context) (string, error) {
-			values, err := getMany(ctx, []string{hotKey, "cold"})
-			return string(values[hotKey]), err
-		},
 	}
+
+	if sdk, ok := c.(*client.Client); ok {
+		reads["GetMany"] = func(ctx context.Context) (string, error) {
+			values, err := sdk.GetMany(ctx, []string{hotKey, "cold"})
+			return string(values[hotKey]), err
+		}
+	}
+
+	return reads
 }
 
 // plainReadsLagOnlyOnRequest checks the plain reads of a client or a node with default options.
@@ -159,13 +164,13 @@ func (c *hotCluster) plainReadsLagOnlyOnRequest(reads map[string]reader) {
 func TestPlainReadOfAClientMissesNoAcknowledgedWrite(t *testing.T) {
 	c := startHotCluster(t)
 	plain := c.client(c.addr, client.NearHot)
-	c.plainReadsLagOnlyOnRequest(plainReads(plain, plain.GetMany))
+	c.plainReadsLagOnlyOnRequest(plainReads(plain))
 
 	cache := typedCache(t, plain, "t", nil)
 	c.comesFromMemory(t.Context(), "a typed cache", func(ctx context.Context) (string, error) { return cache.Get(ctx, "hot") })
 	for _, near := range []client.Near{client.NearPlain, client.NearAll} {
 		asking := c.client(c.addr, near)
-		c.comesFromMemory(t.Context(), fmt.Sprint("Get with Near ", near), plainReads(asking, asking.GetMany)["Get"])
+		c.comesFromMemory(t.Context(), fmt.Sprint("Get with Near ", near), plainReads(asking)["Get"])
 	}
 }
 
@@ -177,8 +182,7 @@ func TestPlainReadOfANodeMissesNoAcknowledgedWrite(t *testing.T) {
 		must(t, err)
 		t.Cleanup(func() { n.Close() })
 		cluster(t, current, n.Addr(), "wait", "--healthy", "--timeout", limit.String())
-		//lint:ignore SA1019 a released method keeps its promises
-		return plainReads(n, func(ctx context.Context, keys []string) (map[string][]byte, error) { return n.GetMany(ctx, keys...) })
+		return plainReads(n)
 	}
 	c.plainReadsLagOnlyOnRequest(embed(false))
 	c.comesFromMemory(t.Context(), "Get with NearPlain", embed(true)["Get"])
@@ -188,7 +192,7 @@ func TestUpdatesUnderALockAreNotLostOnceTheKeyIsHot(t *testing.T) {
 	c, ctx := startHotCluster(t), t.Context()
 	processes := []*client.Client{c.client(c.addr, client.NearHot), c.client(c.addr, client.NearHot)}
 	for _, p := range processes {
-		c.comesFromMemory(client.AllowNear(ctx), "Get with AllowNear", plainReads(p, p.GetMany)["Get"])
+		c.comesFromMemory(client.AllowNear(ctx), "Get with AllowNear", plainReads(p)["Get"])
 	}
 	must(t, c.writer.Set(ctx, hotKey, []byte("0"), 0))
 	const each = 100
@@ -253,5 +257,5 @@ func TestFreshReadsAndLoadersGetPastAProxysNearCache(t *testing.T) {
 			return v.Text(), err
 		},
 	})
-	c.plainReadsLagOnlyOnRequest(plainReads(app, app.GetMany))
+	c.plainReadsLagOnlyOnRequest(plainReads(app))
 }
