@@ -107,7 +107,7 @@ var drills = map[string]func(*cluster){
 	},
 	"RingCacheServingExpired": func(c *cluster) {
 		c.start("")
-		sh(c.t, "%s ring protect set 'page:* collapse=100ms grace=1h'", c.cli())
+		sh(c.t, "%s ring protect set 'page:* collapse=100ms grace=1h when=outage'; %[1]s ring outage for 1h", c.cli())
 		sh(c.t, "(seq -f 'get page:%%g' 9; seq -f 'set page:%%g html ex 1' 9) | %s", c.cli())
 		c.t.Cleanup(proc.Watch(c.t.Context(), time.Second, func() { _, _ = shell("seq -f 'get page:%%g' 9 | %s", c.cli()) }))
 	},

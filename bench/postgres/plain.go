@@ -37,6 +37,10 @@ const (
 	workerWait = time.Second
 	inTime     = 2 * time.Second
 
+	// A health check runs every checkEvery, and each failure declares an outage for declareFor.
+	checkEvery = 3 * time.Second
+	declareFor = 30 * time.Second
+
 	plainSetup = 40 * time.Second
 	plainLead  = 6 * time.Second
 	plainTail  = 45 * time.Second
@@ -176,9 +180,9 @@ func (r *plainRun) disturb(ctx context.Context) error {
 	case "slow":
 		r.cost.Store(int64(slowerBy * queryTakes))
 		defer r.cost.Store(int64(queryTakes))
-		return proc.Pause(ctx, time.Until(r.to))
+		return r.failChecks(ctx)
 	case "down":
-		return errors.Join(r.db.stop(ctx), proc.Pause(ctx, time.Until(r.to)), r.db.start(ctx))
+		return errors.Join(r.db.stop(ctx), r.failChecks(ctx), r.db.start(ctx))
 	case "flush":
 		return r.each(func(a *plainApp) error { return a.redis.FlushAll(ctx).Err() })
 	case "removed":
@@ -186,6 +190,25 @@ func (r *plainRun) disturb(ctx context.Context) error {
 	}
 
 	return nil
+}
+
+// failChecks is a health check that fails until the event ends. Its first failure comes as late as it can.
+func (r *plainRun) failChecks(ctx context.Context) error {
+	declare := func(a *plainApp) error {
+		if a.nodes == 0 {
+			return nil
+		}
+
+		return a.redis.Do(ctx, "RING", "OUTAGE", "FOR", declareFor.String()).Err()
+	}
+
+	for time.Until(r.to) > checkEvery {
+		if err := errors.Join(proc.Pause(ctx, checkEvery), r.each(declare)); err != nil {
+			return err
+		}
+	}
+
+	return proc.Pause(ctx, time.Until(r.to))
 }
 
 // offer sends requests whether or not earlier ones were answered. One in a hundred is uncached, and

@@ -42,7 +42,7 @@ func plainCaches() []plainCache {
 		short = 300 * time.Millisecond
 	)
 	rule := "product:* early=on collapse=" + plainCollapse.String()
-	grace := rule + " grace=" + plainGrace.String()
+	grace := rule + " grace=" + plainGrace.String() + " when=outage"
 
 	return []plainCache{
 		{"Valkey", 0, "", long},

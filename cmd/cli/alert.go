@@ -23,7 +23,7 @@ func sendAlerts(src alert.Source, grace graceSource, c *config.Config) (stop fun
 	if c.AlertURL != "" {
 		o := alert.Options{URL: c.AlertURL, Format: c.AlertFormat, Secret: c.AlertSecret, Language: c.AlertLanguage, Logger: c.Options.Logger}
 		o.Live = func() []diagnose.Finding {
-			return diagnose.OfGrace(&controlapi.Protection{Rules: grace.InGrace(), Outages: grace.Outages()}, "")
+			return diagnose.OfOutages(&controlapi.Protection{Rules: grace.InGrace(), Outages: grace.Outages()}, "")
 		}
 		if ca := authorityOf(c); ca != "" {
 			o.Access.Flags = []diagnose.Flag{{Name: "tls-ca", Value: ca}}

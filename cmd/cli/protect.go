@@ -27,8 +27,7 @@ A rule is KEYS OPTION..., and the narrowest rule that fits a key counts.
   holdoff=2s      the same for every value that is stored so soon after a DEL
   jitter=10%      TTLs are up to so much shorter
   grace=10m       values are kept so long past their TTL; never for what grants access
-  when=outage     they are served only during "ringcache protect outage"; without this option the
-                  node guesses, and can serve them while the database is healthy
+  when=outage     they are served only during "ringcache protect outage"; give it with grace
   yield=on        waits end early where they hold up a shared connection; more readers load then
   versions=any    a version or commit in KEYS stands for any, so the rule outlasts a deploy
   off             no option: exempts these keys from a wider rule
@@ -74,8 +73,8 @@ func graceNote(w io.Writer, rule string) {
 	}
 
 	fmt.Fprintln(w, "note: grace must not cover anything that grants access, such as one-time codes, tokens, API keys or permissions.")
-	if !r.WhenOutage {
-		fmt.Fprintln(w, "note: without when=outage this rule guesses, and can serve expired values while the database is healthy.")
+	if r.LacksWhen() {
+		fmt.Fprintln(w, "note: expired values are served only during an outage that ringcache protect outage declares; add when=outage to confirm that.")
 	}
 }
 

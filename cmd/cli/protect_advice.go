@@ -63,7 +63,7 @@ func trialCautions(w io.Writer, t controlapi.ProtectTrial) {
 		fmt.Fprintln(w, "It would also cover:")
 		otherKeysText(w, t.Others)
 	}
-	gracedText(w, t.Graced, strings.Contains(t.Rule, " when=outage"))
+	gracedText(w, t.Graced)
 	if len(t.Ungraced) > 0 {
 		fmt.Fprintf(w, "These keys would get no grace:\n  %s\n", strings.Join(t.Ungraced, "\n  "))
 	}
@@ -87,7 +87,7 @@ func databaseTroubleText(w io.Writer, p controlapi.Protection) {
 		switch f.Rule {
 		case "missing-rows": // its step is this very command
 			troubleText(w, f)
-		case "outage", "slow-loads", "class-offer":
+		case "outage", "slow-loads", "protect-grace", "class-offer":
 			troubleText(w, f)
 			for _, step := range f.Steps {
 				fmt.Fprintln(w, step.Text.EN)
@@ -113,17 +113,15 @@ func pausedText(w io.Writer, r controlapi.ProtectRule) {
 	}
 }
 
-func gracedText(w io.Writer, graced []controlapi.GracedKeys, whenOutage bool) {
+func gracedText(w io.Writer, graced []controlapi.GracedKeys) {
 	if len(graced) > 0 {
 		fmt.Fprintln(w, "It would serve expired values of these keys. Exempt any whose TTL must hold:")
 	}
 
 	for _, g := range graced {
-		use := "is stored after a miss"
+		use := "holds strings"
 		if g.Unsure {
 			use = "cannot be told from a login that is written once"
-		} else if whenOutage { // which does not ask how a value was stored
-			use = "holds strings"
 		}
 
 		fmt.Fprintf(w, "  %s\t%s\n", g.Keys, use)

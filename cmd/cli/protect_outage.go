@@ -90,7 +90,7 @@ func (f *outageFlags) print(w io.Writer, now controlapi.Outages) {
 	for _, o := range now.Outages {
 		fmt.Fprintf(w, "%s.\n", diagnose.OutageTitle(o).EN)
 		if len(o.Rules) == 0 {
-			fmt.Fprintln(w, "It does nothing, because no rule for these keys has when=outage.")
+			fmt.Fprintln(w, "It does nothing, because no rule for these keys has grace.")
 		} else {
 			fmt.Fprintln(w, "Expired values are served under the rules for", strings.Join(o.Rules, ", "))
 		}

@@ -18,8 +18,10 @@ func TestProtectOutage(t *testing.T) {
 	contains(t, cli(exitUsage, "protect", "outage", "--for", "25h"), "1s to 24h")
 	contains(t, cli(exitUsage, "protect", "outage", "--for", "1m", "--keys", ""), "--keys")
 
-	contains(t, cli(0, "protect", "rule", "set", "page:* collapse=1s grace=10m"), "grants access", "database is healthy")
 	contains(t, cli(0, "protect", "outage", "--for", "10m"), "It does nothing")
+
+	contains(t, cli(0, "protect", "rule", "set", "page:* collapse=1s grace=10m"), "grants access", "add when=outage")
+	contains(t, cli(0, "protect"), "only while an outage is declared", "outage --for 30s --keys 'page:*'")
 
 	contains(t, cli(0, "protect", "rule", "set", "page:* collapse=1s grace=10m when=outage"), "grants access")
 	contains(t, cli(0, "protect", "outage", "--for", "1h", "--by", "ann"), "ann via default has declared", "rules for page:*")

@@ -2,26 +2,22 @@ package proxy
 
 import (
 	"bufio"
-	"strings"
 	"testing"
 	"time"
 )
 
-// outage lets values of up to five seconds expire, and fails three reloads on the owner of a hash tag.
+// outage lets values of up to five seconds expire, declares an outage, and takes the probe of the owner of a hash tag.
 func (c *conn) outage(tag string) {
-	keys := []string{"{" + tag + "}:1", "{" + tag + "}:2", "{" + tag + "}:3"}
-	for _, key := range keys {
-		c.want("GET "+key+"; SET "+key+" old EX 1", "nil; OK")
-	}
+	key := "{" + tag + "}:1"
+	c.want("SET "+key+" old EX 1", "OK")
 
 	<-time.After(6 * time.Second)
-	c.want("MGET "+strings.Join(keys, " "), "[nil nil nil]")
-	<-time.After(600 * time.Millisecond)
+	c.want("RING OUTAGE FOR 1m; GET "+key, "[...]; nil")
 }
 
 func TestGraceReachesClientsOfTheProxy(t *testing.T) {
 	withFreezer(t, Options{NearBytes: 1 << 20}, func(f *freezer) {
-		check(f.t, f.sim.Do("a", "RING", "PROTECT", "SET", "* collapse=500ms grace=1m").Err())
+		check(f.t, f.sim.Do("a", "RING", "PROTECT", "SET", "* collapse=500ms grace=1m when=outage").Err())
 		<-time.After(5 * time.Second)
 
 		socket, err := f.sim.Net.Dialer("client")(f.t.Context(), f.proxy.MemcachedAddr())

@@ -46,9 +46,9 @@ type usage struct {
 	Rewrites float64 `json:"rewrites"`
 
 	// What grace would make of the values.
-	Origins int  `json:"origins"` // a bit for each expired.Origin of those that may be kept
-	Unfit   bool `json:"unfit"`   // some may not
-	High    bool `json:"high"`    // the example is of a high class
+	Fit   bool `json:"fit"`   // some may be kept
+	Unfit bool `json:"unfit"` // some may not
+	High  bool `json:"high"`  // the example is of a high class
 }
 
 func (u *usage) add(o usage, times float64) {
@@ -57,7 +57,7 @@ func (u *usage) add(o usage, times float64) {
 	u.Adds += times * o.Adds
 	u.Counts += times * o.Counts
 	u.Rewrites += times * o.Rewrites
-	u.Origins |= o.Origins
+	u.Fit = u.Fit || o.Fit
 	u.Unfit = u.Unfit || o.Unfit
 	u.High = u.High && o.High
 }
@@ -74,9 +74,6 @@ type shapeID struct {
 type shapeEntry struct {
 	usage
 	seen int64
-
-	verdict string // of use, for grace
-	judged  int64
 }
 
 // picker picks every event while they are few, and some hundreds a second otherwise.

@@ -35,7 +35,6 @@ type fill struct {
 	// What judgeStore has found.
 	missed    int64 // the earliest miss that it may answer; 0: none
 	overtaken bool
-	refills   bool // it is the first after an early miss
 }
 
 // stores reports whether a write can be the answer to a miss. One that goes on with the previous
@@ -144,7 +143,6 @@ func (s *Service) judgeStore(r *Rule, at place, l *load, f *fill) {
 		f.missed = l.trail.misses[0].at
 	}
 	o := l.trail.store(f.by, f.at < s.pooledUntil.Load(), f.at-r.lead())
-	f.refills = l.refilled && l.began != 0
 	f.overtaken = o.overtakenBy != 0
 	if o.loaded {
 		l.judgeWaits(f.at)

@@ -11,7 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/expired"
 )
 
-// This file puts expired values into replies. Under when=outage, outage.go and probes.go say when; otherwise pace.go guesses.
+// This file puts expired values into replies. outage.go and probes.go say when.
 
 const (
 	// maxGraceReply is up to how many bytes expired values may make a reply grow.
@@ -33,44 +33,32 @@ func (q *Read) takesExpired() bool {
 }
 
 // expiredValue returns the value that grace allows for a key which was just found missing. store may be nil.
-func (s *Service) expiredValue(store *expired.Store, r *Rule, at place, now int64) (expired.Value, bool) {
+func expiredValue(store *expired.Store, r *Rule, at place, now int64) (expired.Value, bool) {
 	if store == nil {
 		return expired.Value{}, false
 	}
 
 	v, found := store.Find(at.slot, at.db, at.key)
-	if !found || now-v.Deadline > r.Grace.Milliseconds() {
-		return v, false
-	}
-
-	return v, r.WhenOutage || s.census.allowsGrace(at, v.Origin, now)
+	return v, found && (now-v.Deadline <= r.Grace.Milliseconds())
 }
 
-// inTrouble reports whether the database of a key counts as slow or down.
+// inTrouble reports whether a key has grace, and an outage of its database is declared.
 func (s *Service) inTrouble(r *Rule, at place) bool {
-	if r.WhenOutage {
-		return len(s.outages.all()) > 0 && s.outages.of(at, s.o.Now()) != nil
-	}
-
-	return r.pace.troubled()
+	return (r.Grace > 0) && (len(s.outages.all()) > 0) && (s.outages.of(at, s.o.Now()) != nil)
 }
 
 // sparesWait reports whether a reader has no need to wait for a missing key.
 func (s *Service) sparesWait(q *Read, r *Rule, at place, now int64) bool {
-	if !s.inTrouble(r, at) || !q.takesExpired() || (r.pace != nil && r.pace.lacksRow(at.id)) {
+	if !s.inTrouble(r, at) || !q.takesExpired() {
 		return false
 	}
 
-	_, found := s.expiredValue(s.grace.store.Load(), r, at, now)
+	_, found := expiredValue(s.grace.store.Load(), r, at, now)
 	return found && !r.rejections.has(s.familyOf(at))
 }
 
 // admitsReload reports whether the reader of an expired value is sent to the database.
 func (s *Service) admitsReload(r *Rule, at place, now int64) bool {
-	if !r.WhenOutage {
-		return r.pace.admits(at.id, now)
-	}
-
 	o := s.outages.of(at, now)
 	if o == nil {
 		return true
@@ -87,9 +75,7 @@ func (s *Service) noteReload(r *Rule, at place, f *fill) {
 		r.rejections.written(at.id, f.missed != 0)
 	}
 
-	if !r.WhenOutage {
-		r.pace.stored(at.id, f.missed, f.at)
-	} else if o := s.outages.of(at, f.at); o != nil {
+	if o := s.outages.of(at, f.at); o != nil {
 		o.probes.stored(r, at.id, f.at)
 	}
 }
@@ -97,9 +83,7 @@ func (s *Service) noteReload(r *Rule, at place, f *fill) {
 // noteServed follows the serving of a value that is so many ms past its TTL.
 func (s *Service) noteServed(q *Read, r *Rule, at place, age, now int64) {
 	s.grace.served.Add(1)
-	if !r.WhenOutage {
-		r.pace.noteServed(age)
-	} else if o := s.outages.of(at, now); o != nil {
+	if o := s.outages.of(at, now); o != nil {
 		o.probes.noteServed(r, age, now)
 	}
 
@@ -111,9 +95,9 @@ func (s *Service) noteServed(q *Read, r *Rule, at place, age, now int64) {
 
 // graceOf describes the expired values that a rule is serving.
 func (s *Service) graceOf(r *Rule, now int64) controlapi.Grace {
-	state := r.pace.state(now)
+	var state controlapi.Grace
 	for _, o := range s.outages.all() {
-		if r.WhenOutage && now < o.ends {
+		if (r.Grace > 0) && (now < o.ends) {
 			state.Add(o.probes.state(r))
 		}
 	}
@@ -177,7 +161,7 @@ func (s *Service) giveExpired(store *expired.Store, q *Read, tx *engine.Txn, mar
 // withholdsReload returns the rule of a key if its reader is to get the expired value, or else nil.
 func (s *Service) withholdsReload(store *expired.Store, q *Read, tx *engine.Txn, key []byte, room int) (*Rule, expired.Value) {
 	r := s.ForReads(q.DB, key)
-	if r == nil || r.Grace == 0 || (r.WhenOutage && len(s.outages.all()) == 0) {
+	if r == nil || r.Grace == 0 || len(s.outages.all()) == 0 {
 		return nil, expired.Value{}
 	}
 
@@ -186,7 +170,7 @@ func (s *Service) withholdsReload(store *expired.Store, q *Read, tx *engine.Txn,
 	}
 
 	at := s.place(q.DB, s.o.Engine.Sharding.Slot(key), key)
-	v, found := s.expiredValue(store, r, at, tx.Now())
+	v, found := expiredValue(store, r, at, tx.Now())
 	if !found || s.admitsReload(r, at, tx.Now()) || v.Size+bulkOverhead > room {
 		return nil, v
 	}

@@ -62,7 +62,7 @@ func (u *usage) hasToken() bool {
 // ungraced lists the shapes that a rule with grace would do nothing for.
 func (all uses) ungraced(r protection.Rule) (list []string) {
 	for _, u := range all.under(r.Pattern) {
-		if r.Grace > 0 && !u.getsGrace(r) {
+		if r.Grace > 0 && !u.getsGrace() {
 			list = append(list, all.nameOf(u, r.Pattern))
 		}
 	}
@@ -74,7 +74,7 @@ func (all uses) ungraced(r protection.Rule) (list []string) {
 // graced lists the shapes whose expired values a rule would serve, those that may be logins first.
 func (all uses) graced(r protection.Rule) (list []controlapi.GracedKeys) {
 	for _, u := range all.under(r.Pattern) {
-		if r.Grace > 0 && u.getsGrace(r) {
+		if r.Grace > 0 && u.getsGrace() {
 			list = append(list, controlapi.GracedKeys{Keys: all.nameOf(u, r.Pattern), Unsure: u.hasToken() || u.use() == controlapi.UseLogin})
 		}
 	}

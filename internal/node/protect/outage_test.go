@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
@@ -27,7 +26,7 @@ func (c cluster) declare(at, words string) []controlapi.Outage {
 	return reply.Outages
 }
 
-// stopDatabase lets the stock expire, and starts grace of either form. No probe follows for two seconds.
+// stopDatabase lets the stock expire, and declares an outage. No probe follows for two seconds.
 func (c cluster) stopDatabase(r conn) {
 	pass(1100 * ms)
 	c.declare("a", "FOR 1m")
@@ -36,16 +35,11 @@ func (c cluster) stopDatabase(r conn) {
 	r.want("GET page:902", "old")
 }
 
-func inBothForms(t *testing.T, change func(*node.Options), test func(t *testing.T, c cluster)) {
-	t.Run("guessed", func(t *testing.T) { simulateWith(t, change, grace, test) })
-	t.Run("told", func(t *testing.T) { simulateWith(t, change, toldGrace, test) })
-}
-
 func TestValuesCameBackAfterADeleteThatLookedFirst(t *testing.T) {
 	looks := []string{"EXISTS none K", "KEYS K*", "SCAN 0 MATCH K*", "SCAN 0 MATCH K TYPE string", "MULTI; EXISTS K; EXEC", "DEL K",
 		"EVAL redis.call('keys',ARGV[1]) 0 K", "EVAL redis.call('scan',0,'match',ARGV[1]) 0 K", "SCAN 0 COUNT 1"}
 
-	inBothForms(t, single, func(t *testing.T, c cluster) {
+	simulateWith(t, single, toldGrace, func(t *testing.T, c cluster) {
 		r := c.dial()
 		r.stock(strings.Fields("page:0 page:1 page:2 page:3 page:4 page:5 page:6 page:7 page:8")...)
 		c.stopDatabase(r)
@@ -62,10 +56,10 @@ func TestValuesCameBackAfterADeleteThatLookedFirst(t *testing.T) {
 
 func TestKeysOfAHighClassGetNoGrace(t *testing.T) {
 	classes := func(o *node.Options) {
-		o.Classes = []eviction.Class{{Prefix: "page:high:", Rank: 1}, {Prefix: "page:low:", Rank: -1}}
+		o.KeyClasses = []string{"mine high page:high:*"}
 	}
 
-	inBothForms(t, classes, func(t *testing.T, c cluster) {
+	simulateWith(t, classes, toldGrace, func(t *testing.T, c cluster) {
 		r := c.dial()
 		r.stock("page:high:1", "page:low:1")
 		c.stopDatabase(r)
@@ -111,23 +105,11 @@ func TestToldGraceKeepsWhatAnyCommandHasStored(t *testing.T) {
 	})
 }
 
-func TestTheGuessingFormInheritsNoLockFromTheOther(t *testing.T) {
-	simulate(t, toldGrace, func(t *testing.T, c cluster) {
-		r := c.dial()
-		r.do("SET page:2 me NX PX 900")
-		r.stock()
-
-		c.order("SET", grace)
-		r.outage()
-		r.want("GET page:2", "nil")
-	})
-}
-
 func TestRuleTryPromisedValuesThatWereNotServed(t *testing.T) {
 	stores := map[string]string{"plain": "SET K v EX 1", "added": "SET K v NX EX 1", "many": "MULTI; SET K v EX 1; EXEC",
 		"number": "SET K 1 EX 1", "session": "SET K v EX 1", "hash": "HSET K f v; EXPIRE K 1"}
 
-	inBothForms(t, single, func(t *testing.T, c cluster) {
+	simulateWith(t, single, toldGrace, func(t *testing.T, c cluster) {
 		r := c.dial()
 		for name, store := range stores {
 			r.do("GET page:" + name + ":1")
@@ -158,7 +140,6 @@ func TestExpiredValuesAreServedOnlyWhileDeclared(t *testing.T) {
 
 		equal(t, c.declare("a", "FOR 2 KEYS page:9*")[0].Rules, "[page:*]")
 		r.want("GET page:901; GET page:901; GET page:1", "nil; old; nil")
-		equal(t, c.report().Rules[0].Grace.Declared, "true")
 
 		pass(1999 * ms)
 		r.want("GET page:902", "old")
@@ -303,10 +284,10 @@ func TestReadersStampededAtTheEndOfAnOutage(t *testing.T) {
 }
 
 func TestRejectedValuesLiftedCollapse(t *testing.T) {
-	inBothForms(t, single, func(t *testing.T, c cluster) {
+	simulateWith(t, single, toldGrace, func(t *testing.T, c cluster) {
 		c.order("SET", c.report().Rules[0].Rule+" slow=2s")
 		r := c.dial()
-		for i := range 30 { // with few loads, the form that guesses would take the keys for logins
+		for i := range 30 {
 			r.do(fmt.Sprint("GET page:s:", i, "; SET page:s:", i, " old EX 1"))
 		}
 

@@ -7,13 +7,20 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
-// In a declared outage a few readers still miss, so that the cache is fresh again when it ends. Unlike a pace,
-// their window never concludes that the database is well: whatever is stored, all others get the expired value.
+// In a declared outage a few readers still miss, so that the cache is fresh again when it ends. Their window
+// never concludes that the database is well: whatever is stored, all others get the expired value.
 
 const (
 	// maxProbes bounds the window, and the shapes that have credit.
 	maxProbes = 256
 	maxCredit = 3
+	// leastLapse is after how many ms, at least, an unanswered probe leaves the window.
+	leastLapse = 3000
+	// longestRest bounds, in ms, the pause in which a member leaves the probing to others.
+	longestRest = 9000
+	// A key whose probe has failed is passed over for keepFailed ms. At most maxFailed are remembered.
+	keepFailed = 30_000
+	maxFailed  = 1 << 12
 )
 
 // credit is for how many further probes of a shape no answer means a removed row, which must not hold up
@@ -24,7 +31,8 @@ type credit struct {
 }
 
 type probe struct {
-	reload
+	id       keyID
+	at       int64 // when it began
 	lapse    int64 // after how many ms it has failed
 	shape    uint64
 	onCredit bool
@@ -55,7 +63,7 @@ func (p *probes) admits(r *Rule, id keyID, shape uint64, now int64) bool {
 	defer p.mu.Unlock()
 
 	p.age(now)
-	if now < p.restsUntil || now-p.failed[id] < keepTrouble || p.find(id) >= 0 {
+	if now < p.restsUntil || now-p.failed[id] < keepFailed || p.find(id) >= 0 {
 		return false
 	}
 
@@ -64,7 +72,7 @@ func (p *probes) admits(r *Rule, id keyID, shape uint64, now int64) bool {
 		return false
 	}
 
-	next := probe{reload: reload{id, now}, lapse: max(leastLapse, 2*r.collapse, r.slow), shape: shape}
+	next := probe{id: id, at: now, lapse: max(leastLapse, 2*r.collapse, r.slow), shape: shape}
 	if c := p.credits[shape]; c.probes > 0 && p.window < 2 {
 		next.lapse = c.lapse
 		next.onCredit = true
@@ -85,7 +93,7 @@ func (p *probes) age(now int64) {
 			return false
 		}
 
-		if len(p.failed) >= maxReloads {
+		if len(p.failed) >= maxFailed {
 			clear(p.failed)
 		}
 		p.failed[o.id] = now
@@ -152,7 +160,7 @@ func (p *probes) noteServed(r *Rule, age, now int64) {
 	defer p.mu.Unlock()
 
 	state := p.served[r.id]
-	state.Add(controlapi.Grace{SinceMS: now, Served: 1, OldestMS: age, Declared: true})
+	state.Add(controlapi.Grace{SinceMS: now, Served: 1, OldestMS: age})
 	p.served[r.id] = state
 }
 

@@ -52,12 +52,11 @@ func slowdownOf(episodes []episode, now int64) controlapi.Slowdown {
 	return d
 }
 
-// slowdown returns that of a prefix, with a rule for one of its shapes. Keys that are exempt have none, nor
-// have those whose grace begins by itself.
+// slowdown returns that of a prefix, with a rule for one of its shapes. Keys that are exempt have none.
 func (c candidate) slowdown(all uses) controlapi.Slowdown {
 	d := c.seen.Slowdown
 	r := all.book.covering(c.Pattern)
-	if d.NowMS == 0 || (r != nil && (r.Exempts() || (r.Grace > 0 && !r.WhenOutage))) {
+	if d.NowMS == 0 || (r != nil && r.Exempts()) {
 		return controlapi.Slowdown{}
 	}
 

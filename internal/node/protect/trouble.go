@@ -68,7 +68,6 @@ func (s *Service) tickEffects() {
 	for _, r := range s.book.Load().all() {
 		r.recent.advance(r.tally(s.o.Now()))
 		r.idleFor(s.o.Now())
-		r.pace.state(s.o.Now())
 		r.rejections.age(s.o.Now())
 	}
 }

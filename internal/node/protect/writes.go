@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/storage/expired"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -52,7 +51,6 @@ type edit struct {
 	nominated bool // before the hold
 	graced    bool // see graceStore
 	suspect   bool // its value may be older than a delete
-	origin    expired.Origin
 }
 
 // Edits begins a hold that may write. Settle must end it. alone says that it is no transaction or script.
@@ -179,7 +177,7 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 	case deleted:
 		s.sampleDelete(d, key, f.moment)
 	case found:
-		s.surveyValue(d, key, f, &g)
+		s.surveyValue(d, key, &f, &g)
 		s.sampleStore(d, key, &f)
 	}
 	r := d.rule

@@ -33,7 +33,7 @@ func TestGraceIsAnAlert(t *testing.T) {
 			if time.Since(began) > 20*time.Second {
 				return nil
 			}
-			return diagnose.OfGrace(&controlapi.Protection{Rules: []controlapi.ProtectRule{{Keys: "page:*", Grace: controlapi.Grace{SinceMS: began.UnixMilli()}}}}, "")
+			return diagnose.OfOutages(&controlapi.Protection{Outages: []controlapi.Outage{{Keys: "page:*", SinceMS: began.UnixMilli()}}}, "")
 		}
 
 		var posts []string

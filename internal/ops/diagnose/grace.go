@@ -11,18 +11,12 @@ import (
 // maxGraceKeys bounds the rules that one finding names.
 const maxGraceKeys = 4
 
-// OfGrace returns the findings of a database in trouble: one for the declared outages, and one for the
-// rules that have guessed at one.
-func OfGrace(p *controlapi.Protection, connection string) []Finding {
-	return append(ofOutages(p, connection), ofGuessedOutage(p.Rules, connection)...)
-}
-
-// servedUnder sums up the rules of one form under which expired values are being served, and names their keys.
-func servedUnder(rules []controlapi.ProtectRule, declared bool) (controlapi.Grace, string) {
+// servedUnder sums up the rules under which expired values are being served, and names their keys.
+func servedUnder(rules []controlapi.ProtectRule) (controlapi.Grace, string) {
 	var sum controlapi.Grace
 	var keys []string
 	for _, r := range rules {
-		if r.Grace.SinceMS != 0 && r.Grace.Declared == declared {
+		if r.Grace.SinceMS != 0 {
 			sum.Add(r.Grace)
 			keys = append(keys, r.Keys)
 		}
@@ -46,26 +40,32 @@ func (f *Finding) detailServed(g controlapi.Grace) {
 	}
 }
 
-func ofGuessedOutage(rules []controlapi.ProtectRule, connection string) []Finding {
-	sum, keys := servedUnder(rules, false)
-	if keys == "" {
+// ofGraceWithoutWhen returns a finding for the first rule that was written with grace but without when=outage, or none.
+func ofGraceWithoutWhen(rules []controlapi.ProtectRule, connection string) []Finding {
+	i := slices.IndexFunc(rules, func(r controlapi.ProtectRule) bool { return r.LacksWhen })
+	if i < 0 {
 		return nil
 	}
 
-	f := finding(Warning, sum.SinceMS, say("The database is slow or down: readers of {0} get expired values",
-		"数据库变慢或不可用：{0} 的读取方正在得到过期的值", keys))
-	f.detailServed(sum)
-	f.detail(say("This is a guess from misses that nobody has stored. If the database is healthy, add when=outage to the rule.",
-		"这是根据未命中后无人写入而作出的推测。如果数据库正常，请为规则加上 when=outage。"))
-	f.step(say("Check the database. This ends by itself when reloads are on time.", "请检查数据库。回源恢复及时后会自动结束。"), "ringcache protect "+connection)
-	f.Rule = "grace"
+	r := rules[i]
+	f := finding(Warning, 0, say("The rule for {0} serves expired values only while an outage is declared",
+		"{0} 的规则只在宣告故障期间返回过期的值", r.Keys))
+	f.Rule = "protect-grace"
+	f.detail(say("It has grace without when=outage. No node notices an outage by itself.", "该规则有 grace 但没有 when=outage。节点不会自行发现故障。"))
+
+	f.step(say("See what it covers. It must cover nothing that grants access, such as logins or locks.",
+		"查看该规则覆盖哪些键。切勿覆盖任何用于授权的键，如登录状态或锁。"), "ringcache protect rule try "+ShellWord(r.Rule)+" "+connection)
+	f.step(say("Let a health check declare the outage, and repeat that for as long as the database is down.",
+		"让健康检查宣告故障，并在数据库不可用期间不断续期。"), "ringcache protect outage --for 30s --keys "+ShellWord(r.Keys)+" "+connection)
+
+	if r.Origin == controlapi.RuleByConfig {
+		f.step(say("Add when=outage to the rule in protect-rules. That ends this finding.", "在 protect-rules 中为该规则加上 when=outage，此提示随即消失。"), "")
+	} else {
+		f.step(say("Set the rule with when=outage. That ends this finding.", "带上 when=outage 重新设置该规则，此提示随即消失。"),
+			"ringcache protect rule set "+ShellWord(r.Rule)+" "+connection)
+	}
 
 	return []Finding{*f}
-}
-
-// servesExpired reports whether the finding of OfGrace covers a prefix.
-func servesExpired(rules []controlapi.ProtectRule, p controlapi.LoadedPrefix) bool {
-	return slices.ContainsFunc(rules, func(r controlapi.ProtectRule) bool { return r.Rule == p.Rule && r.Grace.SinceMS != 0 })
 }
 
 // ofSlowLoads returns a finding for the first prefix whose loads have slowed down without a declared outage, or none.

@@ -13,8 +13,8 @@ func OutageTitle(o controlapi.Outage) Words {
 	return say("{0} has declared a database outage for {1} until {2}", "{0} 已宣告数据库故障，范围 {1}，持续至 {2}", o.User, o.Keys, o.Until())
 }
 
-// ofOutages returns one finding for all declared outages, or none.
-func ofOutages(p *controlapi.Protection, connection string) []Finding {
+// OfOutages returns one finding for all declared outages, or none.
+func OfOutages(p *controlapi.Protection, connection string) []Finding {
 	if len(p.Outages) == 0 {
 		return nil
 	}
@@ -27,9 +27,9 @@ func ofOutages(p *controlapi.Protection, connection string) []Finding {
 	}
 
 	if i := slices.IndexFunc(p.Outages, func(o controlapi.Outage) bool { return len(o.Rules) == 0 }); i >= 0 {
-		f.detail(say("No rule for {0} has when=outage, so the declaration does nothing.", "{0} 没有带 when=outage 的规则，因此该宣告不起作用。", p.Outages[i].Keys))
+		f.detail(say("No rule for {0} has grace, so the declaration does nothing.", "{0} 没有带 grace 的规则，因此该宣告不起作用。", p.Outages[i].Keys))
 	}
-	if sum, keys := servedUnder(p.Rules, true); keys != "" {
+	if sum, keys := servedUnder(p.Rules); keys != "" {
 		f.detail(say("Readers of {0} get expired values. That helps unless they check an expiry inside the value.",
 			"{0} 的读取方正在得到过期的值。若读取方自行检查值内的过期时间，则不会受益。", keys))
 		f.detailServed(sum)

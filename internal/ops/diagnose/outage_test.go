@@ -14,7 +14,7 @@ func TestFindingsAroundAnOutage(t *testing.T) {
 	slow := []controlapi.LoadedPrefix{{Keys: "shop:*", Slowdown: controlapi.Slowdown{NowMS: 900, Offer: rule}}}
 	failing := []controlapi.LoadedPrefix{{Keys: "shop:*", Flood: controlapi.Flood{Reads: 900, Loaded: true}}}
 	waiting := []controlapi.ProtectRule{{Rule: rule}}
-	rejected := []controlapi.ProtectRule{{Rule: rule, Keys: "shop:page:*", Grace: controlapi.Grace{SinceMS: 1, Declared: true, Rejected: true}}}
+	rejected := []controlapi.ProtectRule{{Rule: rule, Keys: "shop:page:*", Grace: controlapi.Grace{SinceMS: 1, Rejected: true}}}
 	declared := []controlapi.Outage{{Keys: "*", User: "ann", UntilMS: 30_000, Rules: []string{"shop:page:*"}}}
 	elsewhere := []controlapi.Outage{{Keys: "blog:*", User: "ann"}}
 

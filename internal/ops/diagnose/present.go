@@ -50,7 +50,7 @@ func OfProtection(p *controlapi.Protection, connection string) []Finding {
 		return OfProtectionTrouble(p, connection)
 	}
 	f.Rule = "protect"
-	return slices.Insert(OfProtectionTrouble(p, connection), len(OfGrace(p, connection)), *f) // an outage comes first
+	return slices.Insert(OfProtectionTrouble(p, connection), len(OfOutages(p, connection)), *f) // an outage comes first
 }
 
 // lacksCollapse follows the node's advice, so that only the node says what share of duplicates is too much.

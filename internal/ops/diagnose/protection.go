@@ -1,15 +1,17 @@
 package diagnose
 
 import (
+	"slices"
+
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
 // OfProtectionTrouble returns the findings that no advice answers: for a database in trouble, for the first
-// rule that does harm, for the first that has stopped matching, and for the greatest flood of reads for rows that do not exist.
-// Offers of classes come last.
+// rule that lacks when=outage, does harm or has stopped matching, and for the greatest flood of reads for rows
+// that do not exist. Offers of classes come last.
 func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []Finding) {
-	found = append(OfGrace(p, connection), ofSlowLoads(p, connection)...)
+	found = slices.Concat(OfOutages(p, connection), ofSlowLoads(p, connection), ofGraceWithoutWhen(p.Rules, connection))
 
 	for _, r := range p.Rules {
 		if f := harmfulRule(r); f != nil {
@@ -31,7 +33,7 @@ func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []F
 
 	var worst controlapi.LoadedPrefix
 	for _, row := range p.Prefixes {
-		if servesExpired(p.Rules, row) || inOutage(p.Outages, row) { // its rows exist, but the database fails
+		if inOutage(p.Outages, row) { // its rows exist, but the database fails
 			continue
 		}
 

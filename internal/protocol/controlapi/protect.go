@@ -25,7 +25,7 @@ type Outage struct {
 	User    string   `json:"user"` // who has set UntilMS
 	SinceMS int64    `json:"since_ms"`
 	UntilMS int64    `json:"until_ms"`
-	Rules   []string `json:"rules"` // the Keys of those with when=outage that it reaches; without any it does nothing
+	Rules   []string `json:"rules"` // the Keys of those with grace that it reaches; without any it does nothing
 }
 
 // Outages is the value of RING OUTAGE: those that are in force afterwards for any of its keys.
@@ -57,7 +57,7 @@ type LoadedPrefix struct {
 	Slowdown  Slowdown    `json:"slowdown"`
 }
 
-// Slowdown is zero unless loads take much longer than they did, and no grace begins by itself.
+// Slowdown is zero unless loads take much longer than they did.
 type Slowdown struct {
 	UsualMS int64  `json:"usual_ms"`
 	NowMS   int64  `json:"now_ms"`
@@ -115,6 +115,7 @@ type ProtectRule struct {
 	Paused    string    `json:"paused"` // why some of its readers do not wait at present, or ""
 	Unmatched Unmatched `json:"unmatched"`
 	Grace     Grace     `json:"grace"`
+	LacksWhen bool      `json:"lacks_when"` // it was written with grace, but without the when=outage that Rule shows
 }
 
 // Grace is zero unless expired values are being served.
@@ -122,7 +123,6 @@ type Grace struct {
 	SinceMS  int64 `json:"since_ms"`
 	Served   int64 `json:"served"`    // since then
 	OldestMS int64 `json:"oldest_ms"` // the most by which one was past its TTL
-	Declared bool  `json:"declared"`  // they are served because of an Outage
 	Rejected bool  `json:"rejected"`  // readers of some of them load all the same
 }
 
@@ -132,7 +132,6 @@ func (g *Grace) Add(o Grace) {
 		g.SinceMS = o.SinceMS
 	}
 
-	g.Declared = g.Declared || o.Declared
 	g.Rejected = g.Rejected || o.Rejected
 	g.Served += o.Served
 	g.OldestMS = max(g.OldestMS, o.OldestMS)

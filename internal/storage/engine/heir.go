@@ -9,8 +9,8 @@ type Heir interface {
 	// Follows reports whether changes in a slot may matter.
 	Follows(slot uint16) bool
 	// Claims is told of an expiry, and reports whether Inherit shall follow.
-	Claims(slot uint16, name []byte) (note byte, ok bool)
-	Inherit(slot uint16, name, value []byte, deadline int64, heat Heat, note byte)
+	Claims(slot uint16, name []byte) bool
+	Inherit(slot uint16, name, value []byte, deadline int64, heat Heat)
 	// Changed is told of any other change, also of an attempt that has found no key.
 	Changed(slot uint16, name []byte)
 	// Forget says that any key of the slot may have changed.
@@ -103,14 +103,14 @@ func bequeath(s *shard, m *mutation, l loc, r record) {
 	}
 
 	s.told = dbkey.Append(s.told[:0], m.db, m.key) // a copy, for the reason given at tell
-	note, claimed := h.Claims(m.slot, s.told)
+	claimed := h.Claims(m.slot, s.told)
 	if !claimed || r.typ() != TypeString || r.paged() {
 		return
 	}
 
 	heat := r.heat(s.segs[s.segOf(l)].proven, s.e.tick())
 	if value := s.value(r); value != nil { // or it is damaged
-		h.Inherit(m.slot, s.told, value, m.deadline, heat, note)
+		h.Inherit(m.slot, s.told, value, m.deadline, heat)
 	}
 }
 

@@ -26,10 +26,9 @@ const (
 	maxNominees  = 1 << 16
 	nomineeBytes = 4
 
-	// A kept value follows its deadline, its epoch and its note.
+	// A kept value follows its deadline and its epoch.
 	epochAt   = 8
-	noteAt    = 12
-	headBytes = 13
+	headBytes = 12
 )
 
 // Store is the engine.Heir of a node.
@@ -47,7 +46,7 @@ type Store struct {
 }
 
 type slotState struct {
-	// nominees are the sorted hashes of live keys. The bits of originMask are their Origin.
+	// nominees are the sorted hashes of live keys.
 	nominees []uint32
 	// A value counts only while the sum of this and its database's epoch is what it was. So a slot is
 	// forgotten in one step.
@@ -59,20 +58,7 @@ type slotState struct {
 type Value struct {
 	Deadline int64
 	Size     int
-	Origin   Origin
 }
-
-// Origin says how a value was stored.
-type Origin uint8
-
-// The origins.
-const (
-	Written Origin = iota // in any other way than the two below
-	Warmed                // as a loader would, but no miss had asked for it
-	Loaded                // as the answer to a miss
-
-	originMask = 3
-)
 
 // Open returns an empty store for the values of an engine. The caller makes it the engine's Heir.
 func Open(live *engine.Engine) (*Store, error) {
@@ -114,9 +100,9 @@ func (s *Store) KeepFor(ms int64) { s.keepFor.Store(ms) }
 
 // seek returns the place of a name among the nominees, and its hash.
 func (s *Store) seek(st *slotState, name []byte) (at int, hash uint32, found bool) {
-	hash = uint32(maphash.Bytes(s.seed, name)) &^ originMask
-	at, _ = slices.BinarySearch(st.nominees, hash)
-	return at, hash, at < len(st.nominees) && st.nominees[at]&^originMask == hash
+	hash = uint32(maphash.Bytes(s.seed, name))
+	at, found = slices.BinarySearch(st.nominees, hash)
+	return at, hash, found
 }
 
 func (s *Store) setNominees(st *slotState, list []uint32) {
@@ -128,7 +114,7 @@ func (s *Store) setNominees(st *slotState, list []uint32) {
 }
 
 // Nominate has the value that a key was just given kept when it expires, unless it changes before.
-func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, origin Origin) {
+func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte) {
 	var room [256]byte
 	st := &s.slots[slot]
 	at, hash, found := s.seek(st, dbkey.Append(room[:0], db, key))
@@ -140,7 +126,7 @@ func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, origin Origin) {
 		s.setNominees(st, append(slices.Grow([]uint32(nil), n+n/8+1), st.nominees...))
 	}
 
-	s.setNominees(st, slices.Insert(st.nominees, at, hash|uint32(origin)))
+	s.setNominees(st, slices.Insert(st.nominees, at, hash))
 }
 
 // Withdraw ends the nomination of a key, if it has one.
@@ -162,20 +148,19 @@ func (s *Store) Follows(slot uint16) bool {
 }
 
 // Claims implements engine.Heir. It ends the nomination.
-func (s *Store) Claims(slot uint16, name []byte) (note byte, ok bool) {
+func (s *Store) Claims(slot uint16, name []byte) bool {
 	st := &s.slots[slot]
 	at, _, found := s.seek(st, name)
 	if !found {
-		return 0, false
+		return false
 	}
 
-	note = byte(st.nominees[at] & originMask)
 	st.nominees = slices.Delete(st.nominees, at, at+1)
 	if cap(st.nominees) > 2*(len(st.nominees)+4) {
 		s.setNominees(st, append([]uint32(nil), st.nominees...))
 	}
 
-	return note, true
+	return true
 }
 
 func (s *Store) epoch(slot uint16, db dbkey.DB) uint32 {
@@ -189,7 +174,7 @@ func (s *Store) hold(slot uint16, db dbkey.DB) *engine.Txn {
 }
 
 // Inherit implements engine.Heir.
-func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, heat engine.Heat, note byte) {
+func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, heat engine.Heat) {
 	if len(value) > MaxValue {
 		return
 	}
@@ -200,7 +185,7 @@ func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, heat en
 
 	*buf = binary.LittleEndian.AppendUint64((*buf)[:0], uint64(deadline))
 	*buf = binary.LittleEndian.AppendUint32(*buf, s.epoch(slot, db))
-	*buf = append(append(*buf, note), value...)
+	*buf = append(*buf, value...)
 
 	tx := s.hold(slot, db)
 	defer tx.Unlock()
@@ -255,7 +240,7 @@ func (s *Store) Find(slot uint16, db dbkey.DB, key []byte) (Value, bool) {
 	}
 
 	head := g.Head()
-	v := Value{Deadline: int64(binary.LittleEndian.Uint64(head)), Size: g.Size - headBytes, Origin: Origin(head[noteAt])}
+	v := Value{Deadline: int64(binary.LittleEndian.Uint64(head)), Size: g.Size - headBytes}
 	if s.listings.missed(db, key, v.Deadline) {
 		tx.Invalidate(key)
 		return Value{}, false

@@ -54,7 +54,7 @@ func (b *bed) read(key []byte) (live, kept bool) {
 func (b *bed) load(key, value []byte, ttl int64, nominate bool) {
 	_ = b.live.Set(ring.Slot(key), key, value, b.now+ttl)
 	if nominate {
-		b.Nominate(ring.Slot(key), 0, key, Loaded)
+		b.Nominate(ring.Slot(key), 0, key)
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 // script starves a site only when it must have heard of each revocation.
 
 const (
-	graceRule = "row:* collapse=100ms grace=1h"
+	graceRule = "row:* collapse=100ms grace=1h when=outage"
 	graceLots = 8
 	lotKeys   = 12
-	// The first round of reads shows the trouble, and the others meet it.
+	// Each round of reads leaves the probes to other keys.
 	starveRounds = 3
 	starveEvery  = 300 * time.Millisecond
 )
@@ -31,26 +31,18 @@ func eachRow(fn func(lot int, key string)) {
 	wg.Wait()
 }
 
-// stock sets the rule, loads all lots, and lets them expire. Lot 0 has a lock, a counter and a login
-// beside each key.
+// stock sets the rule, loads all lots, and lets them expire. Lot 0 has a counter beside each key.
 func (w *world) stock(a Act) bool {
-	rule := graceRule
-	told := a.Options["when"] == "outage"
-	if told {
-		rule += " when=outage"
-	}
-
 	entry := w.entry(a.Words)
-	if entry == nil || !w.order(a.Words, func(*process) []string { return []string{"PROTECT", "SET", rule} }) {
+	if entry == nil || !w.order(a.Words, func(*process) []string { return []string{"PROTECT", "SET", graceRule} }) {
 		return false
 	}
 
-	w.told = told
 	w.revoked.Clear()
 	eachRow(func(lot int, key string) {
 		commands := []string{"DEL K", "GET K", "SET K row EX 1"}
 		if lot == 0 {
-			commands = append(commands, "SET K:a me NX EX 1", "GET K:b", "SET K:b 1 EX 1", "GET K:c", "SET K:c guest EX 1", "SET K:c ann EX 1")
+			commands = append(commands, "GET K:b", "SET K:b 1 EX 1")
 		}
 
 		for _, command := range commands {
@@ -136,7 +128,7 @@ func (w *world) starve(a Act) bool {
 
 	served := 0
 	read := func(key, forbidden string) {
-		if w.told && time.Now().After(w.declaredUntil) {
+		if time.Now().After(w.declaredUntil) {
 			forbidden = "a rule that waits for a declared outage"
 		}
 
@@ -160,10 +152,6 @@ func (w *world) starve(a Act) bool {
 			read(key, by.(string))
 			if lot == 0 {
 				read(key+":b", "its use as a counter")
-			}
-			if lot == 0 && !w.told {
-				read(key+":a", "its use as a lock")
-				read(key+":c", "its use as a login")
 			}
 		})
 		pass(starveEvery)

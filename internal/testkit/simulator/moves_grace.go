@@ -22,14 +22,9 @@ func (d *author) drawGrace() {
 	for range 1 + d.IntN(3) {
 		d.say("wait settled")
 		d.say("wait 11s") // the nodes forget the failed loads, which the deletes of stock would overtake
-		told := d.chance(60)
-		if told {
-			d.say("stock east when=outage")
-			d.say("starve east")
-			d.say("declare east %s", pick(d, []string{"20s", "1h"}))
-		} else {
-			d.say("stock east")
-		}
+		d.say("stock east")
+		d.say("starve east")
+		d.say("declare east %s", pick(d, []string{"20s", "1h", "1h"}))
 
 		d.say("revoke east lot=%d by=%s", 1+d.IntN(graceLots-1), pick(d, []string{"exists", "scan"}))
 		d.say("starve east")
@@ -38,7 +33,7 @@ func (d *author) drawGrace() {
 		d.say("wait settled")
 		d.say("starve east")
 
-		if told && d.chance(50) {
+		if d.chance(50) {
 			d.say("declare east end")
 			d.say("starve east")
 		}

@@ -12,10 +12,10 @@ import { bytes, count, duration, fullTime, micros, percent, say, t, term, when, 
 
 // screenOf is where a finding can be looked into.
 export const screenOf = ({ rule, addr, cause }) =>
-  ({ hot: 'hot', protect: 'database', outage: 'database', grace: 'database', 'slow-loads': 'database', status: 'nodes', quota: 'nodes', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes', uncopied: 'nodes', twin_unheard: 'now' })[rule] ?? (addr ? 'nodes' : 'past')
+  ({ hot: 'hot', protect: 'database', outage: 'database', 'protect-grace': 'database', 'slow-loads': 'database', status: 'nodes', quota: 'nodes', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes', uncopied: 'nodes', twin_unheard: 'now' })[rule] ?? (addr ? 'nodes' : 'past')
 
 // isCalm tells whether history has nothing to explain. The status and the database's troubles have no timeline.
-const isCalm = ({ sentence: s }) => s.level == 'ok' || ['status', 'quota', 'protect', 'outage', 'grace', 'slow-loads'].includes(s.rule)
+const isCalm = ({ sentence: s }) => s.level == 'ok' || ['status', 'quota', 'protect', 'outage', 'protect-grace', 'slow-loads'].includes(s.rule)
 
 const linkOf = f => href(screenOf(f), { node: screenOf(f) == 'nodes' && f.addr ? f.addr : null })
 

@@ -25,18 +25,16 @@ export function protectForm({ keys, rule = '' }) {
     text('holdoff', '2s'),
     text('jitter', '10%'),
     text('grace', '10m'),
-    { name: 'when', label: t('protect.when'), defaultValue: now.grace && !now.when ? '' : 'outage', options: [['outage', t('protect.whenOutage')], ['', t('protect.whenGuessed')]] },
     { name: 'yield', label: t('protect.yield'), defaultValue: now.yield ?? '', required: false, options: [['', t('protect.off')], ['on', t('protect.on')]] },
     { name: 'versions', label: t('protect.versions'), defaultValue: now.versions ?? '', required: false, options: [['', t('protect.off')], ['any', t('protect.on')]] },
   ], f => [ruleOf(f)]]
 }
 
 function ruleOf(form) {
-  const given = name => !['', 'off'].includes(form[name].trim())
   const names = ['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'grace', 'yield', 'versions'].filter(name => form[name].trim())
-  if (given('grace') && given('when')) names.push('when')
+  const inOutage = ['', 'off'].includes(form.grace.trim()) ? [] : ['when=outage']
 
-  return [form.keys, ...names.map(name => `${name}=${form[name].trim()}`)].join(' ')
+  return [form.keys, ...names.map(name => `${name}=${form[name].trim()}`), ...inOutage].join(' ')
 }
 
 const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
@@ -60,7 +58,7 @@ export const ProtectTrial = ({ of: { rule, per_minute: l, saved, held_off, silen
     {ungraced?.length > 0 && <h3>{t('protect.ungraced')}</h3>}
     {ungraced?.map(keys => <p class="note"><Key name={keys} /></p>)}
     {unlisted > 0 && <p>{t('protect.unlisted', unlisted)}</p>}
-    {rule.includes(' grace=') && <p><b>{t('protect.noAccess')}</b> {!rule.includes(' when=outage') && t('protect.guesses')}</p>}
+    {rule.includes(' grace=') && <p><b>{t('protect.noAccess')}</b></p>}
     {unchecked?.length > 0 && <p>{t('protectWithheld.unchecked')}</p>}
     <Silent addrs={silent} />
   </>
