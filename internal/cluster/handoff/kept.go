@@ -48,6 +48,25 @@ func (b *Barrier) briefCopies(slot uint16, copies *reconcile.Branch, all []recon
 	}
 }
 
+// reportTakeover calls TookOver if a slot continues from copies that nobody was serving, and that may be behind.
+func (b *Barrier) reportTakeover(slot uint16, parts []reported) {
+	if _, sealed := b.seals[slot]; sealed || (b.o.TookOver == nil) {
+		return
+	}
+
+	copies := 0
+	for i := range parts {
+		if parts[i].HasCopies() && !parts[i].Live {
+			copies++
+		}
+	}
+
+	// Copies without entries leave no mark in the history, but their emptiness may be a change too.
+	if (copies > 0) && ((copies == len(parts)) || b.history[slot].HasKeptCopies()) {
+		b.o.TookOver(slot)
+	}
+}
+
 // isUnserved tells whether a branch consists of copies that no client has used yet.
 func isUnserved(b *reconcile.Branch) bool {
 	return b.HasCopies() && !b.Live && !b.Stored && len(b.Terms) == 1 && b.Changes.Len() == 0 && b.Changes.Unlisted == 0

@@ -40,6 +40,8 @@ type RunnerOptions struct {
 	ServeUnverified bool
 	// Linked tells whether the cluster may take values from another; nil: never. It must not block.
 	Linked func() bool
+	// TookOver hears of a slot whose copies take their owner's place without its seal; it may be nil. It must not block.
+	TookOver func(slot uint16)
 	// Unsharded says that all keys are in one slot, and that one member owns all slots.
 	Unsharded bool
 	// KeepCopies lets copies that have taken over stay, where they would fade.

@@ -70,6 +70,9 @@ func (b *Branch) servedAfter(other *Branch) bool {
 	switch {
 	case b.Brought.ID != 0, b.isLeftOver():
 		return false
+	case b.HasKeptCopies(): // an owner that stopped in good order has changed nothing behind their back
+		stop := other.stop()
+		return b.Linked && b.Live && ((stop == nil) || !stop.Quiet)
 	case b.HasCopies(): // they fade, and so does what is copied from them
 		return false
 	case b.Stored:

@@ -33,6 +33,16 @@ func (s *Service) doubted(tx *engine.Txn, key []byte) bool {
 	return ok && g.Deadline%agedStep == 0 && s.slots[tx.Slot()].aged(g.Deadline)
 }
 
+// Ageing reports whether a slot has entries that a twin has put in doubt.
+func (s *Service) Ageing(slot uint16) bool { return s.ageing.has(slot) }
+
+// renewalSaves reports whether a longer TTL takes a key of a locked slot out of its ageing.
+func (s *Service) renewalSaves(slot uint16, name []byte) bool {
+	spares := s.slots[slot].spares
+
+	return (spares == sparesRenewed) || ((spares == sparesDeclared) && s.isDeclared(name))
+}
+
 // orderAgeing has the entries of a locked slot aged; with no reason, they have been already.
 //
 // Ageing is for changes whose keys nobody knows. Emptying the slot would be exact, but all its misses
@@ -41,6 +51,7 @@ func (s *Service) orderAgeing(slot uint16, why reason, within time.Duration, now
 	st := &s.slots[slot]
 	st.shifted = st.shifted && s.ageing.has(slot)
 	st.toAge, st.agedBy = max(st.toAge, why), max(st.agedBy, (now+within).Milliseconds())
+	st.spares = sparesNothing
 	s.ageing.add(slot)
 	if why != 0 {
 		s.silence(slot, now)
@@ -64,7 +75,10 @@ func (s *Service) ageSlots(now moment) {
 		if !order.mustAge() || !s.Linked() {
 			continue
 		}
-		s.eng.AddChanges(slot, order.asChanges(now)) // a member that is away may bring further entries back
+		if order.spares != sparesRenewed {
+			s.eng.AddChanges(slot, order.asChanges(now)) // a member that is away may bring further entries back
+			s.eng.DropWithheld(slot)                     // they could not be given a deadline
+		}
 		changed, kept := s.ageSlot(slot, &order, unread && order.toAge == lost)
 		s.locked(slot, func(tx *engine.Txn, st *slotState) {
 			if importing || !tx.Serving() || st.opened != order.opened {
@@ -100,9 +114,11 @@ func (st *slotState) asChanges(now moment) (c engine.Changes) {
 func (s *Service) ageSlot(slot uint16, order *slotState, atOnce bool) (changed, kept int) {
 	by := order.agedBy
 	s.eng.Disinherit(slot)
-	s.eng.DropWithheld(slot) // they could not be given a deadline
 	s.eng.KeysInSlot(slot, 1<<31-1, func(name []byte) {
 		if !slices.ContainsFunc(s.all(), func(l *clusterLink) bool { return !l.record.Load().skips(name) }) {
+			return
+		}
+		if (order.spares != sparesNothing) && s.isDeclared(name) {
 			return
 		}
 		s.locked(slot, func(tx *engine.Txn, st *slotState) {
@@ -114,7 +130,11 @@ func (s *Service) ageSlot(slot uint16, order *slotState, atOnce bool) (changed, 
 				return
 			}
 			if g.Deadline == 0 || g.Deadline > by {
-				g.Deadline = by - rand.Int64N(max(by-tx.Now(), 1))
+				spread := by - tx.Now()
+				if order.spares != sparesNothing {
+					spread /= 2 // the first half is for the twin to confirm the entry
+				}
+				g.Deadline = by - rand.Int64N(max(spread, 1))
 			}
 			changed++
 			if !atOnce && tx.SetDeadline(key, g.Deadline-g.Deadline%agedStep) {

@@ -29,6 +29,7 @@ func (s *Service) invalidate(l *clusterLink, batches []batch) (missed slotSet) {
 	for _, d := range batches {
 		for key := range d.keys.all() {
 			if prefixes.add(key, d.slot) {
+				l.recent.addUnnamed(d.slot)
 				continue
 			}
 			s.locked(d.slot, func(tx *engine.Txn, st *slotState) {
@@ -38,13 +39,19 @@ func (s *Service) invalidate(l *clusterLink, batches []batch) (missed slotSet) {
 				case !served(tx):
 				case isComparison:
 					if !r.skips(name) && s.compare(l, tx, name, digest, now) {
+						s.rememberHeard(l, d.slot, name, true)
 						count++
 					}
+				case messageIn(key) == takenOver:
+					s.hearOfTakeover(l, tx, now)
+				case messageIn(key) == ageCopies:
+					s.orderLenientAgeing(l, d.slot, sparesDeclared, now)
 				case dbkey.IsWhole(key):
+					l.recent.addUnnamed(d.slot)
 					s.orderAgeingOf(key, d.slot, ageWithin, now)
 					l.counters.aged.Add(1)
 				case !r.skips(key):
-					remove(tx, key)
+					s.rememberHeard(l, d.slot, key, remove(tx, key))
 					s.refills.forget(key)
 					s.setMark(d.slot, key, conflictRules.invalidate(st.marks[string(key)], l.serial, now))
 					count++
@@ -56,6 +63,7 @@ func (s *Service) invalidate(l *clusterLink, batches []batch) (missed slotSet) {
 		}
 		s.locked(d.slot, func(tx *engine.Txn, _ *slotState) {
 			if served(tx) {
+				l.recent.addUnnamed(d.slot)
 				s.orderAgeing(d.slot, d.age, ageWithin, now)
 				l.counters.aged.Add(1)
 			}
@@ -67,11 +75,14 @@ func (s *Service) invalidate(l *clusterLink, batches []batch) (missed slotSet) {
 }
 
 // remove is a client's DEL.
-func remove(tx *engine.Txn, name []byte) {
+func remove(tx *engine.Txn, name []byte) (found bool) {
 	key := tx.SelectName(name)
-	if tx.Delete(key) {
+	found = tx.Delete(key)
+	if found {
 		tx.Announce(engine.OpDelete, key)
 	}
+
+	return found
 }
 
 // setMark marks a key of a locked slot. Without room for that, the key counts as changed here.

@@ -113,12 +113,14 @@ func (s *Service) acknowledge(l *clusterLink, receipts []receipt, slots *slotSet
 			a := &l.backlog[r.slot]
 			count, bytes := a.invalidations.count, a.invalidations.bytes()
 			keys += countUnconditional(a.invalidations.before(r.end))
+			s.rememberTold(l, r.slot, a.invalidations.before(r.end))
 			a.invalidations.cut(r.end)
 			l.backlogKeys.Add(a.invalidations.count - count)
 			l.backlogBytes.Add(a.invalidations.bytes() - bytes)
 			// An order that was given after the batch had left is still pending.
 			if a.age != 0 && a.orders == r.orders {
 				a.age = 0
+				l.recent.addUnnamed(r.slot)
 				l.backlogSlots.Add(-1)
 			}
 			if r.whole {

@@ -67,7 +67,7 @@ func (s auditor) Edited(e *engine.Edit) {
 		if advertise && s.budget.rate > 0 && !r.Paused {
 			l.advertise(e.Slot, e.Key)
 		}
-		if e.Kind == engine.EditDeadline && s.ageing.has(e.Slot) && s.slots[e.Slot].aged(e.OldDeadline) && !invalidate {
+		if e.Kind == engine.EditDeadline && s.ageing.has(e.Slot) && s.slots[e.Slot].aged(e.OldDeadline) && !invalidate && !s.renewalSaves(e.Slot, e.Key) {
 			s.setMark(e.Slot, e.Key, mark{at: s.now(), rewritten: true}) // a longer TTL must not save it
 		}
 	}

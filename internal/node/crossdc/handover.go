@@ -75,6 +75,10 @@ func (s *Service) pack(slots *slotSet, room int) *handover {
 	for slot := range s.marked.load().Or(s.ageing.load()).And(*slots).All() {
 		s.locked(slot, func(_ *engine.Txn, st *slotState) {
 			n := slotNote{slot: slot, toAge: st.toAge, agedFor: millis(st.agedBy) - now, marked: st.ordersByName(), markAge: holdOff}
+			if st.spares == sparesRenewed { // the next owner would spare nothing; the deadlines go along
+				n.toAge = 0
+				n.agedFor = 0
+			}
 			st.toAge, st.dbsToAge, st.agedBy = 0, nil, 0
 			s.ageing.remove(slot)
 			for key, m := range st.marks {

@@ -83,6 +83,9 @@ func (s *Service) upkeep(elapsed time.Duration) (early bool) {
 	s.adjustSample(elapsed)
 	opened := s.endQuiet(now)
 	for _, l := range s.all() {
+		if now-l.heard() <= fresh {
+			l.recent.pass(min(elapsed, fresh))
+		}
 		s.planWalks(l, opened, now)
 		s.report(l, elapsed, now)
 	}

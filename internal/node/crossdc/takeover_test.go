@@ -1,0 +1,190 @@
+package crossdc_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// forgotten is how long it takes until a link remembers none of the keys that it has carried.
+const forgotten = 65 * time.Second
+
+func withReplicas(o *node.Options) {
+	o.Replicas = 1
+	o.AfterCrash = setting.AfterCrashKeep
+	o.KeyClasses = []string{"sessions high session:*"}
+}
+
+// ownedBy returns those keys that a node serves.
+func (s *site) ownedBy(i int, keys []string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return s.owner(key) != s.Get(s.node(i)).Node })
+}
+
+func (s *site) present(keys []string) int {
+	return s.count(keys, func(engine.Item) bool { return true })
+}
+
+// crashUnreplicated makes changes that the replicas of east2 miss, and crashes it.
+func crashUnreplicated(w *world, east *site, change func()) {
+	w.net.Block("east1", "east2", true)
+	change()
+	pass(4 * soon)
+
+	east.crash(2)
+}
+
+func TestATakeoverBringsNoOldValueBackToEitherCluster(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(2, 1, withReplicas)
+		list := func(prefix string) []string { return east.ownedBy(2, shared(east, west, prefix, 100)) }
+		untouched := list("untouched:")
+		deletedWest := slices.Concat(list("west:"), list("session:west:"))
+		deletedEast := slices.Concat(list("east:"), list("session:east:"))
+		changedWest := list("changed-west:")
+		changedEast := list("changed-east:")
+		pass(forgotten)
+
+		crashUnreplicated(w, east, func() {
+			west.del(deletedWest...)
+			east.del(deletedEast...)
+			west.set("new", 0, changedWest...)
+			east.set("new", 0, changedEast...)
+		})
+		changed := slices.Concat(deletedWest, deletedEast, changedWest, changedEast)
+
+		for _, wait := range []time.Duration{warm, ageWithin + time.Minute} {
+			pass(wait)
+			for _, s := range []*site{east, west} {
+				s.wantHolding(0, "old", changed)
+				s.wantHolding(len(untouched), "old", untouched)
+			}
+		}
+	})
+}
+
+func TestATakeoverAgesWhatTheTwinNeverHeardOf(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(2, 1, withReplicas)
+		deleted := east.ownedBy(2, shared(east, west, "k", 100))
+		pass(forgotten)
+
+		w.net.Block("east2", "west1", true)
+		east.del(deleted...)
+		pass(soon) // too briefly for a record of link lag
+		east.crash(2)
+
+		pass(warm)
+		west.wantHolding(len(deleted), "old", deleted)
+
+		pass(ageWithin + time.Minute)
+		east.wantHolding(0, "old", deleted)
+		west.wantHolding(0, "old", deleted)
+	})
+}
+
+func TestATakeoverEndsNoSessionInEitherCluster(t *testing.T) {
+	for name, linkBytes := range map[string]option{"with values": func(*node.Options) {}, "without values": invalidationsOnly} {
+		t.Run(name, func(t *testing.T) {
+			story(t, func(w *world) {
+				east, west := w.pair(2, 1, withReplicas, linkBytes)
+				sites := []*site{east, west}
+				for _, s := range sites {
+					s.set("in", time.Hour, slices.Concat(keys("session:"+s.name, 50), keys("undeclared:"+s.name, 50))...)
+				}
+				pass(forgotten)
+
+				east.set("again", time.Hour, keys("session:east", 25)...)
+				pass(time.Second)
+				east.crash(2)
+
+				for range 6 {
+					pass(warm)
+					for _, s := range sites {
+						for _, key := range keys("undeclared:"+s.name, 50) {
+							s.want("1", "EXPIRE "+key+" 3600")
+						}
+					}
+					pass(2 * time.Minute)
+				}
+
+				for _, s := range sites {
+					if idle := keys("session:"+s.name, 50); s.outliving(30*time.Minute, idle) != len(idle) {
+						w.Errorf("%s: %d of %d idle sessions have kept their TTL, want all", s.name, s.outliving(30*time.Minute, idle), len(idle))
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestCopiesAgeIfTheTwinCannotNameItsRecentChanges(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(2, 1, withReplicas)
+		untouched := east.ownedBy(2, shared(east, west, "untouched:", 100))
+		purged := east.ownedBy(2, shared(east, west, "purged:", 100))
+		sessions := keys("session:", 50)
+		east.set("in", time.Hour, sessions...)
+		pass(forgotten)
+
+		crashUnreplicated(w, east, func() { west.do("DELPREFIX purged:") })
+		pass(warm)
+		if east.present(purged) == 0 {
+			w.Fatal("the replicas have heard of the deletion, want them to miss it")
+		}
+
+		pass(ageWithin + time.Minute)
+		for _, s := range []*site{east, west} {
+			s.wantHolding(0, "old", purged)
+			s.wantHolding(len(untouched), "old", untouched)
+			s.wantHolding(len(sessions), "in", sessions)
+		}
+	})
+}
+
+func TestValuesThatCopiesGaveDuringASplitAreTakenBack(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(2, 1, withReplicas)
+		deleted := east.ownedBy(2, shared(east, west, "k", 100))
+		pass(forgotten)
+
+		owner := east.Get("east2").Node
+		w.net.Block("east2", "west1", true)
+		w.net.Block("east1", "east2", true)
+		east.Rumours.Bury(east.ID("east1"), east.ID("east2"))
+		east.Rumours.Bury(east.ID("east2"), east.ID("east1"))
+		pass(forgotten)
+
+		for _, key := range deleted {
+			if _, err := owner.Delete(w.Context(), key); err != nil {
+				w.Fatal(err)
+			}
+		}
+		w.net.Block("east2", "west1", false)
+		pass(2 * forgotten)
+
+		w.net.Block("east1", "east2", false)
+		east.Rumours.Tell(east.ID("east1"), east.ID("east2"))
+		east.Rumours.Tell(east.ID("east2"), east.ID("east1"))
+		pass(ageWithin + time.Minute)
+		east.wantHolding(0, "old", deleted)
+		west.wantHolding(0, "old", deleted)
+	})
+}
+
+func TestARestartWithReplicasAgesNothingAtTheTwin(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(2, 1, withReplicas, w.withDisk())
+		all := shared(east, west, "k", 200)
+		pass(forgotten)
+
+		east.restart(2)
+		pass(warm)
+		if got := west.outliving(time.Hour, all); got != len(all) {
+			w.Errorf("%d of %d keys at the twin have kept their TTL, want all", got, len(all))
+		}
+	})
+}
