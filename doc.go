@@ -4,7 +4,6 @@
 // A service needs six of the [Options]:
 //
 //	node, err := ringcache.Open(ringcache.Options{
-//		Profile:       ringcache.ProfileProduction, // replicas, so that a crash keeps the hot keys
 //		Addr:          "10.0.0.2:7001",             // gossip uses this port + 10000
 //		Seeds:         []string{"10.0.0.1:7001", "10.0.0.2:7001"},
 //		ClusterSecret: secret,   // the same on all instances

@@ -15,7 +15,6 @@ import (
 func Example() {
 	ctx := context.Background()
 	node, err := ringcache.Open(ringcache.Options{
-		Profile:       ringcache.ProfileProduction,
 		Addr:          "127.0.0.1:0",
 		Seeds:         nil, // the addresses of some instances
 		ClusterSecret: "the same on all instances",

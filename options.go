@@ -28,9 +28,9 @@ type Scripts = exec.Scripts
 type Diagnostics = diagnostics.Options
 
 const (
-	// ProfileProduction is the Options.Profile with the recommended settings.
+	// ProfileProduction is the only value of Options.Profile.
 	ProfileProduction = setting.ProfileProduction
-	// NoReplicas is the Options.Replicas that turns the replicas of a profile off.
+	// NoReplicas is the Options.Replicas of a cluster without replicas.
 	NoReplicas = setting.NoReplicas
 )
 
@@ -67,9 +67,7 @@ const OwnsNothing = -1
 // Options configure a node. A zero field selects its default, and the zero value is a
 // cache for this process only, without a listener. Open never modifies them.
 type Options struct {
-	// Profile set to ProfileProduction gives zero fields the recommended values in place of their
-	// defaults: see docs/operate/production.md. To do without one of them, set Replicas to NoReplicas,
-	// or KeyClasses to an empty slice that is not nil.
+	// Profile changes nothing, since the defaults are the production setup.
 	Profile string
 
 	// Addr is the host:port to listen on for clients and other nodes. Port 0 picks a
@@ -145,7 +143,7 @@ type Options struct {
 	ServeUnverified bool
 	// AwaitMembers keeps sessions through a stop of all nodes. Until every node is back, reads and renewals
 	// that miss a key of a class fail with ErrUnavailable, for at most this long after the first node began to
-	// serve. By default they miss.
+	// serve; default 20 s. With a negative value they miss.
 	AwaitMembers time.Duration
 	// ReturnWithin is how long a member may take to save and load its warm file, at most an hour. The others wait
 	// so long before they evict for replicas, and the file stays usable. By default that is two minutes and ten.
@@ -168,24 +166,18 @@ type Options struct {
 	// Zone is the node's availability zone, at most 32 bytes.
 	Zone string
 	// Replicas is the number of other nodes that keep copies of this node's entries,
-	// 0 (default) to MaxReplicas. It should be the same on all nodes. Copies are
-	// asynchronous, so the last milliseconds of changes are lost when a node dies. They
+	// up to MaxReplicas; default 1, and NoReplicas for none. It should be the same on all nodes.
+	// Copies are asynchronous, so the last milliseconds of changes are lost when a node dies. They
 	// count against MaxMemory where they are kept. A second copy goes to another zone if
-	// there is one. Set AfterCrash too.
+	// there is one.
 	Replicas int
-	// AfterCrash says what becomes of copies when their owner has crashed. With "keep" they
-	// stay, as in Redis, and changes that had not reached them are undone. With "fade"
-	// (default) they are removed after five to ten minutes unless they are overwritten, and
-	// a full node keeps none. It should be the same on all nodes. "keep" excludes LinkSecret.
+	// AfterCrash says what becomes of copies when their owner has crashed. With "keep" (default)
+	// they stay, as in Redis, and changes that had not reached them are undone. With "fade" they
+	// are removed after five to ten minutes unless they are overwritten. It should be the same on all nodes.
 	AfterCrash string
 	// ReplicaMemory is the fraction of MaxMemory that a full node spends on copies of the
-	// hottest keys, if AfterCrash is "keep"; default 0.25, at most 0.75.
+	// hottest keys; default 0.25, at most 0.75.
 	ReplicaMemory float64
-	// ReplicaRebuild says how copies are rebuilt while a member is away, if AfterCrash is "keep".
-	// With "eager" (default), a full node evicts its own keys for them as soon as a member has
-	// crashed. With "gentle" it waits two minutes for that member. "lazy" is gentle, and a node
-	// with room also waits up to 30 seconds for a member that has saved.
-	ReplicaRebuild string
 	// RefreshHints is "auto" (default) or "off". With "auto", clients that reload their slot table only
 	// when redirected get one MOVED to the same node after a crash, for a read that arrives alone.
 	RefreshHints string
@@ -234,6 +226,7 @@ type Options struct {
 	// KeyClasses name the keys that stay under every policy, and keep their replicas, within a quota. An
 	// example is "logins high session:* cart:* quota=10%"; see docs/reference/eviction.md. They apply
 	// beside the classes that operators have set for the cluster, and should be the same on all nodes.
+	// Every node also has the stock class "sessions". A class of that name replaces it, and "sessions off" removes it.
 	KeyClasses []string
 	// Compress names the keys whose values are compressed when memory is nearly full, for
 	// example "product:*"; see docs/operate/compression.md. These rules apply beside those
@@ -355,10 +348,10 @@ type Options struct {
 	// HoldDown is how long a silent node then keeps its slots, up to 1 min; default 3 s.
 	HoldDown time.Duration
 	// TakeoverAfter replaces a node or a zone that has been silent this long, and at least 1.5 s beyond HoldDown,
-	// if most members agree; up to 1 min. Default: off. A negative value turns it off under a profile.
+	// if most members agree; up to 1 min. Default 5 s; a negative value turns it off.
 	TakeoverAfter time.Duration
 	// SteadyAfter gives this node weight 0 when it was replaced for silence twice within ten times this long,
-	// until it has run this long without a break; up to 1 h. Default and negative values as for TakeoverAfter.
+	// until it has run this long without a break; up to 1 h. Default 1 min; a negative value turns it off.
 	SteadyAfter time.Duration
 
 	// Diagnostics configure SLOWLOG, COMMANDLOG, LATENCY, CLUSTER SLOT-STATS and DEBUG.

@@ -129,7 +129,6 @@ func followCluster(t *testing.T, o client.Options) {
 	t.Cleanup(sim.Close)
 	sim.Change = func(o *node.Options) {
 		o.Replicas = 1
-		o.AfterCrash = "keep"
 	}
 
 	o.Node = NodeOf(sim.Add("a"))

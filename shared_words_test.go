@@ -3,6 +3,7 @@
 package ringcache
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,7 +31,7 @@ var sharedOnPurpose = []string{"engine.changeLogs.notes", "engine.coarseClock.re
 func TestLoopsWriteNoCommonWord(t *testing.T) {
 	for replicas := range 2 {
 		t.Run(fmt.Sprint("replicas ", replicas), func(t *testing.T) {
-			o := Options{Addr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Loops: 2, MaxMemory: 16 << 20, Replicas: replicas, JoinSteps: 1}
+			o := Options{Addr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Loops: 2, MaxMemory: 16 << 20, Replicas: cmp.Or(replicas, NoReplicas), JoinSteps: 1}
 			n := open(t, o)
 			if replicas > 0 {
 				o.Seeds = []string{n.Addr()}

@@ -33,7 +33,7 @@ func hasInfo(n *Node, lines ...string) error {
 
 func TestEmbeddedUnshardedNodesShareTheirKeysThroughAFailover(t *testing.T) {
 	ctx := t.Context()
-	o := Options{Addr: "127.0.0.1:0", MaxMemory: 16 << 20, Placement: "unsharded", Replicas: 1, AfterCrash: "keep"}
+	o := Options{Addr: "127.0.0.1:0", MaxMemory: 16 << 20, Placement: "unsharded"}
 	primary := open(t, o)
 	o.Seeds = []string{primary.Addr()}
 	replica := open(t, o)

@@ -24,7 +24,6 @@ func inStartOfAll(t *testing.T, test func(*world, *client.Client)) {
 		sim.Change = func(o *node.Options) {
 			o.WarmDir = dir
 			o.KeyClasses = []string{"sessions high sess:*"}
-			o.AwaitMembers = 20 * time.Second
 		}
 
 		sim.Add("a")

@@ -31,7 +31,7 @@ const clients = "client"
 // Options configure a Cluster.
 type Options struct {
 	Nodes    int // 3 by default
-	Replicas int // none by default
+	Replicas int // as in a real cluster: 1 by default, and -1 for none
 }
 
 // Cluster is a set of nodes, known by their addresses. Methods that take several mean all

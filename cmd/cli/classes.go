@@ -131,7 +131,7 @@ func classNotes(w io.Writer, report classReport) {
 
 	// All classes shrink alike, so the first speaks for the others.
 	if use := report.Classes.Classes[0].Use; use.ReplicaQuota == 0 {
-		fmt.Fprintln(w, "\nThese keys outlast a crash only in a cluster that has replicas, with after-crash set to keep.")
+		fmt.Fprintln(w, "\nThese keys outlast a crash only in a cluster that has replicas.")
 	} else if use.ReplicaQuota < use.Quota-use.Quota/100 {
 		fmt.Fprintln(w, "\nThe classes have less room for replicas than for keys. Raise replica-memory, or lower the quotas.")
 	}

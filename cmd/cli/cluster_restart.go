@@ -38,7 +38,7 @@ func newClusterRestart() *cobra.Command {
 		Long: `Restart all members in place, or the named ones. Each saves its entries and executes the
 file that is now at the path it was started from, which reads the configuration anew. Its
 ports stay open and no slot moves. Its clients connect again, and wait until it is back.
-With restart-handover, which the production profile sets, the other members serve its
+Unless restart-handover is off, the other members serve its
 slots meanwhile. The next node follows when all replicas are complete.
 
 Nothing is restarted unless the binary and configuration of each node pass a check. The

@@ -55,7 +55,7 @@ The nodes listen on consecutive ports from --port, and gossip 10000 above those.
 Their consoles are 1500 above, or on any free port. The first line links to one,
 and that link works until the cluster stops.
 RINGCACHE_ variables and configuration files are ignored.`,
-		Example: `  ringcache dev --profile production
+		Example: `  ringcache dev
   ringcache dev --demo
   ringcache dev --nodes 5 --port 7101`,
 		Args: cobra.NoArgs,
@@ -65,12 +65,8 @@ RINGCACHE_ variables and configuration files are ignored.`,
 	cmd.Flags().IntVar(&o.port, "port", 7001, "data port of the first node")
 	cmd.Flags().StringVar(&o.maxMemory, "max-memory", "128mb", "memory for each node")
 	cmd.Flags().BoolVar(&o.demo, "demo", false, "send sample traffic and show its hit ratio and latency")
-	cmd.Flags().StringVar(&o.profile, "profile", "", "production for the recommended settings, with replicas, or none (default: production with --demo, else none)")
+	cmd.Flags().StringVar(&o.profile, "profile", setting.ProfileProduction, "changes nothing, since the defaults are the production setup")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o.profile = strings.ToLower(o.profile)
-		if o.demo && o.profile == "" {
-			o.profile = setting.ProfileProduction
-		}
 		return dev(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	cmd.PreRun = queueOutput
@@ -116,8 +112,8 @@ func (o devOptions) validate() (memory int64, err error) {
 	if o.port < 1 || o.port+o.nodes-1 > maxDevPort {
 		faults = append(faults, fmt.Sprintf("--port %d: choose 1 to %d; gossip needs port + %d", o.port, maxDevPort-o.nodes+1, gossipOffset))
 	}
-	if o.profile != "" && o.profile != setting.ProfileNone && o.profile != setting.ProfileProduction {
-		faults = append(faults, fmt.Sprintf("--profile %.40q: choose production or none", o.profile))
+	if !strings.EqualFold(o.profile, setting.ProfileProduction) {
+		faults = append(faults, fmt.Sprintf("--profile %.40q: leave it out; %s", o.profile, setting.SeeChangelog))
 	}
 	memory, err = setting.ParseSize(o.maxMemory)
 	switch {
@@ -187,7 +183,7 @@ type devNodes struct {
 func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger) (*devNodes, error) {
 	c := &devNodes{parts: make([]node.Parts, o.nodes), ticket: rand.Text()}
 	options := func(i int) ringcache.Options {
-		return ringcache.Options{Profile: o.profile, Addr: devAddr(o.port + i), ClusterName: devCluster(o.port), MaxMemory: memory, Logger: log}
+		return ringcache.Options{Addr: devAddr(o.port + i), ClusterName: devCluster(o.port), MaxMemory: memory, Logger: log}
 	}
 	first, err := c.open(ctx, options(0), &c.parts[0], o.port+adminOffset)
 	if err != nil || first == nil {
@@ -307,10 +303,6 @@ func devCluster(port int) string { return "dev-" + strconv.Itoa(port) }
 // greet says that the cluster is ready and how to use it.
 func (c *devNodes) greet(w io.Writer, o devOptions, took time.Duration) {
 	port := o.port
-	settings := "--max-memory 128mb"
-	if o.profile != "" {
-		settings += " --profile " + o.profile
-	}
 	last := port + len(c.nodes) - 1
 	noun := "nodes"
 	if len(c.nodes) == 1 {
@@ -326,7 +318,7 @@ func (c *devNodes) greet(w io.Writer, o devOptions, took time.Duration) {
   look        %s cluster nodes --addr %s
   stop        Ctrl-C (entries are gone then)
 `, len(c.nodes), noun, took.Seconds(), strings.Join(c.addrs, " "), port, last, c.addrs[0], program(), devAddr(last+1), c.addrs[0], devCluster(port),
-		settings, program(), c.addrs[0])
+		"--max-memory 128mb", program(), c.addrs[0])
 }
 
 // program is how this program was called, for lines to copy.

@@ -20,7 +20,7 @@ const connecting = "Connecting (also from RINGCLI_ADDR, RINGCLI_PASSWORD, RINGCL
 
 // The settings that most nodes and proxies need, in the order in which people meet them.
 const (
-	nodeEssentials  = "profile addr single seeds cluster-secret password max-memory data-dir admin replicas after-crash tls-cert tls-key"
+	nodeEssentials  = "addr single seeds cluster-secret password max-memory data-dir admin replicas tls-cert tls-key"
 	proxyEssentials = "addr upstream upstream-password password admin near-cache memcached-addr old tls-cert tls-key"
 )
 

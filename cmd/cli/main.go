@@ -295,6 +295,8 @@ var unknownFlag = regexp.MustCompile(`^unknown (?:flag: --|shorthand flag: .* in
 func flagHint(cmd *cobra.Command, err error) string {
 	if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil {
 		switch {
+		case setting.IsRemoved(m[1]):
+			return "it was removed; " + setting.SeeChangelog
 		case m[1] == "json" && cmd.Flag("output") != nil:
 			return "did you mean -o json?"
 		case strings.TrimRight(m[1], "0123456789") == "p" && cmd.Flag("addr") != nil:

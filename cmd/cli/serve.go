@@ -60,7 +60,7 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
   ringcache serve --single --addr 127.0.0.1:6379
   ringcache serve /etc/redis/redis.conf --maxmemory 1gb
   ringcache serve --addr 127.0.0.1:7002 --seeds 127.0.0.1:7001
-  RINGCACHE_CLUSTER_SECRET=... ringcache serve --profile production --config ring.yaml --addr 10.0.0.1:7001`,
+  RINGCACHE_CLUSTER_SECRET=... ringcache serve --config ring.yaml --addr 10.0.0.1:7001`,
 	}
 	load := addConfigFlags(cmd, custom)
 	checkRestart := cmd.Flags().Bool(inplace.CheckFlag, false, "answer the node that is about to execute this binary")

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"slices"
-
 	"github.com/ringcache/ringcache/internal/node/extension"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
@@ -16,14 +14,13 @@ const CustomPolicyNotice = "a custom eviction policy does not decide which keys 
 	"its whole share of the keys that the policy keeps; name those keys in key-classes too"
 
 // warnOfOwnCode logs at the start what may go wrong with the program's placement and policy. It cannot know
-// which keys the policy cares for, and takes any class but the profile's as the answer.
+// which keys the policy cares for, and takes any class but the stock one as the answer.
 func (n *Node) warnOfOwnCode() {
 	for _, text := range setting.PlacementWarnings(n.o.PlaceSlots, n.o.Zone) {
 		n.log.Warn(text)
 	}
 
-	stated := func(c keyclass.Class) bool { return c.Yielding == 0 }
-	if n.o.Eviction != nil && n.o.Replicas > 0 && !slices.ContainsFunc(n.o.Engine.KeyClasses, stated) {
+	if n.o.Eviction != nil && n.o.Replicas > 0 && len(keyclass.Stated(n.o.Engine.KeyClasses)) == 0 {
 		n.log.Warn(CustomPolicyNotice, "policy", n.eng.CustomPolicy())
 	}
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"os"
 	"sync/atomic"
 
@@ -37,7 +36,7 @@ func (n wiring) openHistory(faults *extension.Reporter) service.Service {
 	n.collector = collector.New(n.ctx, collector.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: h.memberLister(), Sample: h.sampler(), Changes: n.control.OwnChanges, Record: n.Record, SparedBound: n.sparedBound,
 		Ask: n.conns.AskRaw, TLS: n.o.TLSCert != "", Single: n.o.Single, NoSystemd: !selfcheck.UnderSystemd(), Subjects: h.subjects(),
-		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.afterCrash(),
+		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: h.fading, Version: n.o.Release, CustomNames: n.customNames, AfterCrash: n.o.AfterCrash,
 		Withheld: n.withheld, ReplicaMemory: n.o.Engine.ReplicaShare, ExpectedMembers: n.control.ExpectedMembers, Login: h.login, OwnCode: faults.Faults,
 		Waiting: h.waiting, Standbys: h.standbys, Unsharded: n.o.Unsharded()})
 
@@ -52,9 +51,6 @@ func (h historian) Register(r *service.Registry) {
 	h.members.HandleRaw(c.Serve, collector.Topics()...)
 	r.Hook(service.Hooks{Run: c.Run, Leave: c.Flush})
 }
-
-// afterCrash is the setting as it applies, also where no choice is stated.
-func (n *Node) afterCrash() string { return cmp.Or(n.o.AfterCrash, controlapi.AfterCrashFade) }
 
 // sampleCopies fills in the series from which the cost of a crash is told.
 func (h historian) sampleCopies(v *history.Values) {

@@ -152,11 +152,16 @@ func (o *Options) complete() {
 	o.Values = o.WithDefaults()
 	o.Standalone = o.Standalone || o.Single
 	o.Weight = max(o.Weight, 0)
+	o.Replicas = max(o.Replicas, 0)
+	o.AwaitMembers = max(o.AwaitMembers, 0)
 	if o.DrainTimeout == 0 && o.DrainStall == 0 {
 		o.DrainStall = setting.DefaultDrainStall
 	}
 	e, m := &o.Engine, &o.Membership
 	listens := o.Port != 0 || o.Addr != "" // a Unix socket has no port
+	if !listens {
+		o.Replicas = 0
+	}
 	e.MaxBytes, e.MaxValue, e.Departures = o.MaxMemory, o.MaxValue, listens
 	e.Curve = listens
 	e.Sharding = o.params().Sharding()

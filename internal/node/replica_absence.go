@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/absence"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -27,7 +26,7 @@ func (c *copies) noteAbsences(old, next *published, now time.Time) {
 		if c.receiver.SealedBy(handoff.Peer{ID: m.ID, Boot: m.Boot}) {
 			c.n.keepPlaceOfSaver()
 		} else {
-			c.n.eng.KeepPlace(m.Refused && setting.RebuildsEagerly(c.n.o.ReplicaRebuild))
+			c.n.eng.KeepPlace()
 		}
 	}
 }

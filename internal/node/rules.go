@@ -28,8 +28,7 @@ type keyRules struct {
 
 func (k *keyRules) configure(r setting.Rules) {
 	k.classes = rulestore.Setting[keyclass.Class]{Name: controlapi.SettingClasses, Rules: r.Classes, Catalog: &k.catalog,
-		Text: keyclass.Class.String, Keys: func(c keyclass.Class) string { return c.Name },
-		Compared: func(c keyclass.Class) string { return c.Firm().String() }}
+		Text: keyclass.Class.String, Keys: func(c keyclass.Class) string { return c.Name }}
 	k.protect = rulestore.Setting[protection.Rule]{Name: controlapi.SettingProtect, Rules: r.Protect, Catalog: &k.catalog,
 		Text: protection.Rule.String, Keys: func(r protection.Rule) string { return r.Pattern.String() }}
 	k.compress = rulestore.Setting[keypattern.Pattern]{Name: controlapi.SettingCompress, Rules: r.Compress, Catalog: &k.catalog,

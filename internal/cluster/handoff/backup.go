@@ -71,7 +71,7 @@ func (b *Barrier) setBackup(slot uint16, k backup) {
 
 // trusts tells whether a backup may replace its giver. Fetched entries do not fade, so one that may
 // lack the last changes will do only where copies would not fade either.
-func (b *Barrier) trusts(k backup) bool { return k.taker != Peer{} && (k.complete || b.o.KeepCopies) }
+func (b *Barrier) trusts(k backup) bool { return k.taker != Peer{} && (k.complete || !b.o.FadeCopies) }
 
 // backUp follows an agreement to a taker that is not the process of the slot's copies.
 func (b *Barrier) backUp(slot uint16, taker Peer) {

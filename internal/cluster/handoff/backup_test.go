@@ -11,7 +11,7 @@ func TestBackupOfADeadGiverTakesOverButAnswersNoRead(t *testing.T) {
 	giver := Peer{nodeID(2), 1}
 
 	holder := NewBarrier(Peer{nodeID(0), 1}, newBitSlots(1), 1, func() time.Time { return now })
-	holder.o = RunnerOptions{Steady: func(Peer) bool { return true }, Moves: new(notedDeclines), KeepCopies: true}
+	holder.o = RunnerOptions{Steady: func(Peer) bool { return true }, Moves: new(notedDeclines)}
 	holder.Adopt(targets([]int{0, 1, 2}, []int{2}))
 	if why := holder.AcceptCopies(giver, 0, false); why != "" {
 		t.Fatal(why)

@@ -352,9 +352,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 	case !b.alive(of):
 		b.parkCopies(slot, of)
 		b.counts.TakenOver++
-		if b.o.KeepCopies {
-			b.noteLoan(slot, wakesWithin)
-		}
+		b.noteLoan(slot, wakesWithin)
 	case slices.ContainsFunc(parts, func(r reported) bool { return r.from == from }):
 		b.keepCopies(slot)
 		b.counts.Kept++

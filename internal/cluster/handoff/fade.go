@@ -24,7 +24,7 @@ func (f fading) doubted() int64 {
 
 // setHistory gives a slot the history of its branch; nil: there is none here.
 func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
-	if h != nil && b.o.KeepCopies {
+	if h != nil && !b.o.FadeCopies {
 		h = h.KeepingCopies()
 	}
 	if h != nil && b.history[slot] == nil {

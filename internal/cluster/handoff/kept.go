@@ -38,7 +38,7 @@ func (b *Barrier) briefCopies(slot uint16, copies *reconcile.Branch, all []recon
 	copies.Missed = b.missedBy(slot, g, all)
 
 	// In a crash loop, members may name a process that never got this holder's agreement, and so never served.
-	if b.o.KeepCopies && isUnserved(copies) {
+	if isUnserved(copies) {
 		for _, t := range lost {
 			known := slices.ContainsFunc(copies.Gaps, func(g reconcile.Gap) bool { return g.Holder.Process == t.Process })
 			if !known {

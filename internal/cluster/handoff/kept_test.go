@@ -10,7 +10,6 @@ import (
 
 func TestKeptCopiesLoseTheirMarkAfterAnHour(t *testing.T) {
 	b, s, now := copied(t)
-	b.o.KeepCopies = true
 	b.Adopt(targets([]int{0}, []int{0}))
 
 	for minute := 1; minute <= 61; minute++ {

@@ -64,7 +64,7 @@ func TestLeftOverEntriesKeptSessionsWithoutAReplica(t *testing.T) {
 	n := newLeftOverNode(t, false, true)
 	n.EndCopies(n.owner, 0)
 
-	n.o = RunnerOptions{KeepCopies: true, HasClasses: func() bool { return true }}
+	n.o = RunnerOptions{HasClasses: func() bool { return true }}
 	n.AcceptCopies(n.owner, 0, false)
 	if of, copied := n.copies.Of(0); !copied || of != n.owner || n.store.content[0] != 0 {
 		t.Errorf("the slot has copies: %v, and %d entries that were left over", copied, n.store.content[0])

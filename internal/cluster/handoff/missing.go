@@ -16,8 +16,8 @@ import (
 //   - most nodes are back. The missing node may have started again meanwhile, but whatever majority it has run with
 //     shares a node with this one, whose file says so.
 //
-// What a later process of the missing node has changed all alone is undone until it returns. Only after-crash keep
-// accepts that. If the savers have met the later process, its file is awaited in the place of the first, in any mode.
+// What a later process of the missing node has changed all alone is undone until it returns.
+// If the savers have met the later process, its file is awaited in the place of the first.
 //
 // The stops stay open in the roster. So the missing file is verified and merged as always when it returns.
 
@@ -102,7 +102,7 @@ func (b *Barrier) excusesOf(stop uint64) ([]excuse, bool) {
 	away := map[topology.NodeID]bool{}
 	for _, process := range w.missing {
 		e, parted := w.excuse(process)
-		if !parted.Over || (e.successor == 0 && !b.o.KeepCopies) {
+		if !parted.Over {
 			return nil, false
 		}
 

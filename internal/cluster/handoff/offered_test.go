@@ -54,7 +54,6 @@ func TestOfferIsAcceptedBesideItsOwnStandIn(t *testing.T) {
 // The owner is back with weight 0. In a short-lived View it has exported the slot to a third member.
 func TestStandInThatServesOnFetchesWhatWasExportedElsewhere(t *testing.T) {
 	b, s, _ := copied(t)
-	b.o.KeepCopies = true
 	b.Adopt(targets([]int{0}, []int{0}))
 	gap, _ := b.history[0].CopiedFrom()
 

@@ -58,7 +58,6 @@ func TestKeptCopiesOfThisNodeBecomeItsOwnBranch(t *testing.T) {
 	self := Peer{nodeID(0), 1}
 	giver := Peer{nodeID(1), 1}
 	b := NewBarrier(self, newCopySlots(1), 1, func() time.Time { return time.Unix(100, 0) })
-	b.o.KeepCopies = true
 	b.Adopt(targets([]int{0, 1}, []int{1}))
 	b.stamps[0] = 3
 

@@ -44,8 +44,8 @@ type RunnerOptions struct {
 	TookOver func(slot uint16)
 	// Unsharded says that all keys are in one slot, and that one member owns all slots.
 	Unsharded bool
-	// KeepCopies lets copies that have taken over stay, where they would fade.
-	KeepCopies bool
+	// FadeCopies ends copies within ten minutes after they have taken over from a process that crashed.
+	FadeCopies bool
 	// HasClasses tells whether any keys are declared, whose copies must not wait; nil: never. It must not block.
 	HasClasses func() bool
 	// HoldsCopies tells whether this node is to keep the copies of a slot, for an owner that claims

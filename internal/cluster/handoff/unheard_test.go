@@ -68,7 +68,6 @@ func TestExportsThatCrossedLostTheWritesOfTheStandIn(t *testing.T) {
 // The owner gives up its weight as it returns, so its stand-in never stops serving. Its own entries were copies once.
 func TestCopiesGaveWayToAnOwnerWhoseEntriesWereIgnored(t *testing.T) {
 	b, _, _ := copied(t)
-	b.o.KeepCopies = true
 	b.Adopt(targets([]int{0}, []int{0}))
 	gap, _ := b.history[0].CopiedFrom()
 

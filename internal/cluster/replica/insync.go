@@ -84,7 +84,7 @@ func (s *Streams) StillLagging(p handoff.Peer, lagging []handoff.SlotKey) []hand
 	arrived := s.awaitAcknowledged(t, goal, laggingWait)
 	acked, sent := t.positions()
 	backlogged := (acked > before) && (sent < goal)
-	if !arrived && s.o.Kept && !backlogged {
+	if !arrived && !backlogged {
 		arrived = s.awaitAcknowledged(t, goal, slowTakerWait-laggingWait)
 	}
 	if !arrived {

@@ -231,19 +231,17 @@ func TestAgreementWaitsForASlowTakerOfKeptCopies(t *testing.T) {
 	}
 
 	for name, c := range map[string]struct {
-		kept  bool
 		fault func(*moveTest)
 		named bool
 		limit time.Duration
 	}{
-		"a pause":                    {kept: true, fault: silentFor(500 * time.Millisecond), limit: slowTakerWait},
-		"a pause, with fading":       {fault: silentFor(500 * time.Millisecond), named: true, limit: laggingWait},
-		"a taker that stays silent":  {kept: true, fault: silentFor(time.Hour), named: true, limit: slowTakerWait},
-		"a stream with much to send": {kept: true, fault: backlog, named: true, limit: laggingWait},
+		"a pause":                    {fault: silentFor(500 * time.Millisecond), limit: slowTakerWait},
+		"a taker that stays silent":  {fault: silentFor(time.Hour), named: true, limit: slowTakerWait},
+		"a stream with much to send": {fault: backlog, named: true, limit: laggingWait},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := newMoveTest(t, 1, StreamOptions{Kept: c.kept})
+				m := newMoveTest(t, 1, StreamOptions{})
 				defer m.close()
 				m.copy()
 				time.Sleep(250 * time.Millisecond)

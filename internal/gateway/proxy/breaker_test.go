@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -54,7 +55,7 @@ func withReplicas(t *testing.T, replicas int, o Options, test func(*freezer)) {
 		sim.Net.Buffered = true
 		sim.Change = func(n *node.Options) {
 			n.Password = o.Upstream.Password
-			n.Replicas = replicas
+			n.Replicas = cmp.Or(replicas, setting.NoReplicas)
 		}
 		sim.Add("a")
 		sim.Add("b", "a")

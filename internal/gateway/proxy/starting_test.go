@@ -18,7 +18,6 @@ func TestRefusalInAStartOfAllIsPassedOnAtOnce(t *testing.T) {
 	withSite(t, func(o *node.Options) {
 		o.WarmDir = dir
 		o.KeyClasses = []string{"sessions high sess:*"}
-		o.AwaitMembers = 20 * time.Second
 	}, func(t *testing.T, s *site) {
 		p := s.proxy("proxy", Options{MemcachedAddr: "127.0.0.1:11211", MissOnFailure: true, ReplicaReads: true, NearBytes: 1 << 20})
 		c := s.dial(p.Addr())

@@ -18,7 +18,6 @@ func withUnsharded(t *testing.T, test func(*testing.T, *site)) {
 	withSite(t, func(o *node.Options) {
 		o.Placement = ring.NameUnsharded
 		o.Replicas = 2
-		o.AfterCrash = "keep"
 	}, test)
 }
 

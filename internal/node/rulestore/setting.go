@@ -18,10 +18,7 @@ type Setting[T any] struct {
 	Rules []T
 	// Keys identifies a rule, as in its record. Text spells it for the setting.
 	Keys, Text func(T) string
-	// Compared spells what older members can compare of a rule, if that is less than Text. They would otherwise take
-	// the same setting for another one.
-	Compared func(T) string
-	Catalog  *Catalog
+	Catalog    *Catalog
 }
 
 // Beside returns the configured rules that apply beside those of commands.
@@ -51,10 +48,13 @@ func (s Setting[T]) Publish(commanded, inForce []T) {
 	list := controlapi.Rules{Setting: s.Name}
 
 	byCommand := setOf(commanded, s.Keys)
+	byConfig := setOf(s.Rules, s.Keys)
 	for _, r := range inForce {
-		origin := controlapi.RuleByConfig
+		origin := controlapi.RuleByDefault
 		if byCommand[s.Keys(r)] {
 			origin = controlapi.RuleByCommand
+		} else if byConfig[s.Keys(r)] {
+			origin = controlapi.RuleByConfig
 		}
 		list.Rules = append(list.Rules, controlapi.Rule{Text: s.Text(r), Origin: origin})
 	}
@@ -70,18 +70,7 @@ func (s Setting[T]) Publish(commanded, inForce []T) {
 	addOverruled(s.Rules, controlapi.RuleByConfig)
 	addOverruled(commanded, controlapi.RuleByCommand)
 
-	s.Catalog.put(list, s.summary(list, inForce))
-}
-
-func (s Setting[T]) summary(list controlapi.Rules, inForce []T) controlapi.RulesSummary {
-	if s.Compared != nil {
-		list.Rules = nil
-		for _, r := range inForce {
-			list.Rules = append(list.Rules, controlapi.Rule{Text: s.Compared(r)})
-		}
-	}
-
-	return list.Summary()
+	s.Catalog.put(list, list.Summary())
 }
 
 func setOf[T any](rules []T, word func(T) string) map[string]bool {

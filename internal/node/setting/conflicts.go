@@ -25,7 +25,7 @@ type Conflict struct {
 
 // Conflicts returns the conflicts between the values. p is nil for a Go program.
 func Conflicts(v *Values, p *Process) (found []Conflict) {
-	found = slices.Concat(linkConflicts(v), afterCrashConflicts(v))
+	found = linkConflicts(v)
 	type keys = []string
 	add := func(k keys, format string, a ...any) { found = append(found, Conflict{k, fmt.Errorf(format, a...)}) }
 	if v.TLSCert == "" && (v.TLSKey != "" || v.TLSCA != "") {

@@ -308,7 +308,7 @@ func durationOrNone(p *time.Duration, most time.Duration) Kind {
 }
 
 // orNone stores 0 as -1, because a zero field would select the default.
-func orNone[T ~int64](k Kind, p *T) Kind {
+func orNone[T ~int | ~int64](k Kind, p *T) Kind {
 	return Kind{Type: k.Type, Limit: k.Limit, field: p, set: func(s string) (string, error) {
 		shown, err := k.set(s)
 		*p = cmp.Or(*p, -1)
@@ -364,13 +364,4 @@ func unless(ok bool, format string, a ...any) error {
 		return nil
 	}
 	return fmt.Errorf(format, a...)
-}
-
-// oneOfOrEmpty lets a Go program leave the field empty, which states no choice.
-func oneOfOrEmpty(p *string, choices ...string) Kind {
-	k := oneOf(p, choices...)
-	check := k.check
-	k.check = func(bool) error { return check(*p != "") }
-
-	return k
 }

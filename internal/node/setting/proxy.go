@@ -151,8 +151,6 @@ func (k Key) ForProxy() (Key, bool) {
 		return k, false
 	case "addr":
 		k.Default, k.Usage = "127.0.0.1:6379", "address to listen on; a second proxy of the same user can listen there too"
-	case "profile":
-		k.Usage = "accepted so that a proxy can share a node's environment; none of the profile's settings is a proxy's"
 	case "cluster-secret":
 		k.Usage = "the nodes' secret; a proxy needs it only to reach nodes of other machines that have no password"
 	case "protected-mode":

@@ -25,16 +25,10 @@ type Rules struct {
 // ParseRules fails only for values that Validate refuses.
 func (v *Values) ParseRules() (r Rules, err error) {
 	var faults [4]error
-	r.Classes, faults[0] = keyclass.ParseAll(v.KeyClasses)
+	r.Classes, faults[0] = keyclass.ParseSetting(v.KeyClasses)
 	r.Protect, faults[1] = protection.ParseAll(v.ProtectRules)
 	r.Compress, faults[2] = parseCompress(v.Compress)
 	r.HotKeys, faults[3] = parseHotKeys(v.HotKeyRules)
-
-	for i := range r.Classes {
-		if r.Classes[i].String() == SessionClass {
-			r.Classes[i].Yielding = len(strings.Fields(laterSessionPatterns))
-		}
-	}
 
 	return r, errors.Join(faults[:]...)
 }
@@ -51,7 +45,7 @@ func rules[T any](p *[]string, parse func([]string) ([]T, error), most int, each
 }
 
 func keyClasses(p *[]string) Kind {
-	return rules(p, keyclass.ParseAll, keyclass.MaxClasses,
+	return rules(p, keyclass.ParseSetting, keyclass.MaxClasses,
 		fmt.Sprintf("a name, the word high, up to %d patterns, and perhaps quota=SIZE or quota=N%%", keyclass.MaxPatterns))
 }
 

@@ -20,6 +20,9 @@ import (
 // EnvPrefix begins every variable that configures ring-cache.
 const EnvPrefix = "RINGCACHE_"
 
+// ProfileProduction is the only value of profile.
+const ProfileProduction = "production"
+
 // Defaults that no row can state, because the server's default is a share or "auto".
 const (
 	DefaultMaxMemory   = 256 << 20
@@ -101,6 +104,9 @@ func (k *Key) Set(text string) (shown string, err error) {
 	if text == "" && k.Default != "" {
 		return "", errors.New("has no value; give one or leave the key out")
 	}
+	if removed, found := removedValues[k.Name]; found && strings.EqualFold(text, removed) {
+		return "", fmt.Errorf("the value %s was removed; %s", removed, SeeChangelog)
+	}
 	shown, err = k.set(text)
 	if k.Secret && shown != "" {
 		shown = "(set)"
@@ -135,7 +141,6 @@ func (v Values) WithDefaults() Values {
 		v.Placement = v.PlaceSlots.Name()
 	}
 	v.MaxMemory = cmp.Or(v.MaxMemory, DefaultMaxMemory)
-	v.applyProfile()
 	for _, k := range Keys(&v, new(Process)) {
 		if k.Default != "" && !k.serverDefault && reflect.ValueOf(k.field).Elem().IsZero() {
 			_, _ = k.Set(k.DefaultNow()) // TestTable checks every default

@@ -75,7 +75,7 @@ func TestFaultsNameTheField(t *testing.T) {
 		"JoinTime":             {{JoinTime: -1}},
 		"DrainTimeout":         {{DrainTimeout: -1}},
 		"Weight":               {{Weight: 101}, {Weight: math.NaN()}},
-		"Replicas":             {{Replicas: -1}, {Replicas: 9}},
+		"Replicas":             {{Replicas: -2}, {Replicas: 9}},
 		"IO":                   {{IO: "STD"}},
 		"Loops":                {{Loops: 257}},
 		"ClusterName":          {{ClusterName: "a\nb"}, {ClusterName: strings.Repeat("n", 129)}},

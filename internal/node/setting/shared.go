@@ -95,7 +95,7 @@ func (k *Key) spellNumber(n int64) string {
 		return FormatSize(n)
 	}
 
-	return strconv.FormatInt(n, 10)
+	return strconv.FormatInt(max(n, 0), 10) // a stated 0 is stored as -1
 }
 
 func (k *Key) spellList(items []string) string {

@@ -55,7 +55,6 @@ type Values struct {
 	Replicas                   int
 	AfterCrash                 string
 	ReplicaMemory              float64
-	ReplicaRebuild             string
 	RefreshHints               string
 
 	Placement  string
@@ -194,8 +193,8 @@ func addressKeys(v *Values, p *Process) []Key {
 
 func clusterKeys(v *Values, p *Process) []Key {
 	return []Key{
-		{Name: "profile", Default: ProfileNone, Example: ProfileProduction, Kind: oneOfOrEmpty(&v.Profile, ProfileNone, ProfileProduction), serverDefault: true,
-			Usage: "production turns on the recommended settings, which keep sessions and hot keys through a crash; any setting that you state wins; see docs/operate/production.md"},
+		{Name: "profile", Default: ProfileProduction, Example: ProfileProduction, Kind: oneOf(&v.Profile, ProfileProduction), strict: true,
+			Usage: "changes nothing, since the defaults are the production setup"},
 		{Name: "single", Default: "off", Example: "on", Kind: toggle(&v.Single),
 			Usage: "stand in for a single Redis: no cluster, and commands, transactions and scripts may use any keys together; see docs/start/replace-redis.md"},
 		// It stands before the keys whose defaults follow it.
@@ -258,18 +257,18 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "per cent of max-memory up to which collections without a TTL are evicted last, since frameworks keep tag indexes in them; lower it if yours are cached values, or 0 to evict them like any key"},
 		{Name: "warm-dir", Example: "/dev/shm", Kind: text(&v.WarmDir, maxText),
 			Usage: "directory that keeps the entries across a clean restart, or off; defaults to data-dir and needs up to max-memory of space; shared memory is fastest, and is reserved at startup"},
-		{Name: "restart-handover", Default: "off", Example: "on", Kind: toggle(&p.RestartHandover),
+		{Name: "restart-handover", Default: "on", Example: "off", Kind: toggle(&p.RestartHandover),
 			Usage: "in a restart in place, hand the slots to the other members first, as on SIGTERM; requests then do not wait for the node, but the restart takes longer, and a full cluster can lose cold keys"},
 		{Name: "serve-unverified", Default: "off", Example: "on", Kind: toggle(&v.ServeUnverified),
 			Usage: "serve the entries of a warm file for five to ten minutes even if a missing node may have changed them; by default they are withheld until it is back"},
-		{Name: "await-members", Default: "0", Example: "20s", Kind: duration(&v.AwaitMembers, 0, 10*time.Minute), UnlessSame: "after a stop of all, some nodes let sessions miss sooner than others",
+		{Name: "await-members", Default: "20s", Example: "1m", Kind: durationOrNone(&v.AwaitMembers, 10*time.Minute), UnlessSame: "after a stop of all, some nodes let sessions miss sooner than others",
 			Usage: "after a stop of all nodes with data directories, reads and renewals that miss a key of a class get RCSTARTING until every node is back, for at most this long after the first began to serve; with 0 they miss, which ends sessions"},
 		{Name: "return-within", Default: "0", Example: "15m", Kind: duration(&v.ReturnWithin, 0, MaxReturnWithin), UnlessSame: "some nodes give up sooner than others on a node that saves, which costs keys",
 			Usage: "how long a node may take to save and load its warm file; the others wait so long before they evict for replicas of its cold keys, by default two minutes, and its file stays usable, by default for ten; crashes keep those defaults"},
 		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy, p.Custom.PolicyNames()), serverDefault: true, UnlessSame: evictsByNode,
 			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows the older setting classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
-		{Name: "key-classes", Example: "sessions high session:* cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses), UnlessSame: followsOwnRules,
-			Usage: "keys that are not evicted under any policy, and keep their replicas if after-crash is keep, within a quota on each node; semicolons separate classes, which apply beside those of ringcache classes set; see docs/reference/eviction.md"},
+		{Name: "key-classes", Example: "carts high cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses), UnlessSame: followsOwnRules,
+			Usage: "keys that are not evicted under any policy, and keep their replicas, within a quota on each node; semicolons separate classes, which apply beside those of ringcache classes set and the stock class sessions; a class of that name replaces the stock one, and 'sessions off' removes it; see docs/reference/eviction.md"},
 		{Name: "classes", Example: "session:=high,512mb;cache:=low", Kind: classes(&v.Classes), UnlessSame: evictsByNode,
 			Usage: "the older setting, which ranks prefixes for the priority policy; to keep keys, use key-classes; the longest prefix counts; classes over their quota are evicted first, then lower ranks; other keys rank normal unless the empty prefix is listed"},
 		{Name: "compress", Example: "product:*;page:*", Kind: compressRules(&v.Compress), UnlessSame: followsOwnRules,
@@ -286,14 +285,12 @@ func placementKeys(v *Values) []Key {
 			Usage: "share of the slots relative to other nodes; 0 owns nothing; auto is max-memory in gb (use it on all nodes or none); 'ringcache cluster weight' overrides it, and with a data-dir does so until you change it here"},
 		{Name: "zone", Example: "eu-1a", Kind: text(&v.Zone, topology.MaxZone), strict: true,
 			Usage: "availability zone of the node, reported to clients; with 2 replicas, the second one goes to another zone if possible"},
-		{Name: "replicas", Default: "0", Example: "1", Kind: count(&v.Replicas, 0, topology.MaxReplicas), strict: true, UnlessSame: "a key has only as many as its owner asks for",
-			Usage: "number of other nodes that keep replicas of this node's entries; replicas are asynchronous and count against max-memory; see after-crash"},
-		{Name: "after-crash", Default: AfterCrashFade, Example: AfterCrashKeep, Kind: oneOfOrEmpty(&v.AfterCrash, AfterCrashFade, AfterCrashKeep), serverDefault: true, UnlessSame: "copies outlast a crash only where it is keep",
-			Usage: "what becomes of replicas when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for sessions, locks and tag sets"},
+		{Name: "replicas", Default: "1", Example: "2", Kind: replicas(&v.Replicas), follows: v.defaultReplicas, strict: true, UnlessSame: "a key has only as many as its owner asks for",
+			Usage: "number of other nodes that keep replicas of this node's entries; replicas are asynchronous and count against max-memory, so with 0 a full cluster holds a third more keys, but a crash loses those of one node; a single node has none"},
+		{Name: "after-crash", Default: AfterCrashKeep, Example: AfterCrashFade, Kind: oneOf(&v.AfterCrash, AfterCrashKeep, AfterCrashFade), strict: true, UnlessSame: "copies outlast a crash only where it is keep",
+			Usage: "what becomes of replicas when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, sessions and locks too"},
 		{Name: "replica-memory", Default: "25", Example: "50", Kind: replicaMemory(&v.ReplicaMemory), UnlessSame: "full nodes protect some keys less than others",
-			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys, if after-crash is keep; 50 holds one replica of nearly every key, except just after a change of members"},
-		{Name: "replica-rebuild", Default: RebuildEager, Example: RebuildLazy, Kind: oneOfOrEmpty(&v.ReplicaRebuild, RebuildEager, RebuildGentle, RebuildLazy), serverDefault: true,
-			Usage: "how replicas are rebuilt while a member is away, if after-crash is keep: with eager, a full node evicts its own keys for them as soon as a member has crashed; with gentle it waits two minutes for that member, as for a silent or restarting one; lazy is gentle, and a node with free memory also waits up to 30 seconds for a member that has saved"},
+			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys; 50 holds one replica of nearly every key, except just after a change of members"},
 		{Name: "refresh-hints", Default: HintsAuto, Example: HintsOff, Kind: oneOf(&v.RefreshHints, HintsAuto, HintsOff), strict: true,
 			Usage: "with auto, clients that reload their slot table only when redirected get one MOVED to the same node after a crash, for a read that arrives alone"},
 	}
@@ -422,9 +419,9 @@ func detectionKeys(v *Values) []Key {
 			Usage: "a silent node stays suspect for this many probe intervals, times log10 of the cluster size"},
 		{Name: "hold-down", Default: "3s", Example: "5s", Kind: duration(&v.HoldDown, 2*time.Second, time.Minute), UnlessSame: waitsDiffer,
 			Usage: "how long a silent node keeps its slots, so that a short pause moves nothing; does not apply if its port refuses connections"},
-		{Name: "takeover-after", Default: "0", Example: "5s", Kind: durationOrNone(&v.TakeoverAfter, time.Minute), serverDefault: true, UnlessSame: waitsDiffer,
+		{Name: "takeover-after", Default: "5s", Example: "10s", Kind: durationOrNone(&v.TakeoverAfter, time.Minute), UnlessSame: waitsDiffer,
 			Usage: "replace a node or a zone that has been silent this long, and at least 1.5s beyond hold-down, if most members agree; 0 waits about 10s for a node and 40s for a zone"},
-		{Name: "steady-after", Default: "0", Example: "1m", Kind: durationOrNone(&v.SteadyAfter, time.Hour), serverDefault: true,
+		{Name: "steady-after", Default: "1m", Example: "5m", Kind: durationOrNone(&v.SteadyAfter, time.Hour),
 			Usage: "a node that was replaced for silence twice within ten times this long takes weight 0 until it has run this long without a break; 0 takes the slots back at once"},
 	}
 }

@@ -123,8 +123,8 @@ func (s *draft) aftermath(death *sighting) Words {
 	case s.unsharded && (t.endMS > 0) && (t.had == 0):
 		return say("It served no keys, so none are lost with it.", "它没有承担任何键，因此没有键随之丢失。")
 	case s.replicas == 0 && !t.counted:
-		return say("The cache refills by itself. With the settings replicas: 1 and after-crash: keep, replicas would have taken over.",
-			"缓存会自行回填。设置 replicas: 1 和 after-crash: keep 后，副本可接替这些键。")
+		return say("The cache refills by itself. With the setting replicas: 1, replicas would have taken over.",
+			"缓存会自行回填。设置 replicas: 1 后，副本可接替这些键。")
 	case t.lost > 0 && t.counted:
 		return say("{0} of its {1} keys had no replica left and are lost. The cache refills by itself.",
 			"它的 {1} 个键中有 {0} 个已无副本，因而丢失。缓存会自行回填。", number(t.lost), number(t.had))
@@ -135,10 +135,10 @@ func (s *draft) aftermath(death *sighting) Words {
 		return say("Some keys are lost in spite of the replicas. The cache refills by itself.", "尽管有副本，仍有部分键丢失。缓存会自行回填。")
 	case !t.counted:
 		return say("Watch the misses: it is not known how many of its keys have no replica left.", "请关注未命中次数：尚不清楚它有多少键已无副本。")
-	case s.mayAdviseKeep():
+	case s.copiesFade():
 		return say("Replicas took the place of its {0} keys, but only for five to ten minutes. With after-crash: keep on every node they would stay.",
 			"副本已接替它的 {0} 个键，但只保留五到十分钟。在所有节点上设置 after-crash: keep 可使其一直保留。", number(t.had))
-	case s.copiesFade(), s.Fading.Slots > 0:
+	case s.Fading.Slots > 0:
 		return say("Replicas took the place of its {0} keys. Those that fade go within ten minutes.", "副本已接替它的 {0} 个键，其中淡出的部分将在十分钟内移除。", number(t.had))
 	}
 

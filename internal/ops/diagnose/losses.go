@@ -176,7 +176,7 @@ func slotsFade(s *draft) *Finding {
 	if s.Fading.AgeingSlots > 0 {
 		f.detail(say("{0} slots age: a linked cluster was flushed, or could not tell all its changes.", "{0} 个槽正在老化：对端集群已被清空，或未能告知全部变更。", number(int64(s.Fading.AgeingSlots))))
 	}
-	if s.Fading.Slots > 0 && s.mayAdviseKeep() {
+	if s.Fading.Slots > 0 && s.copiesFade() {
 		f.step(say("They go at random within ten minutes, logins and locks too. To keep the replicas after the next crash, set after-crash: keep on every node.",
 			"这些条目（包括登录会话和锁）将在十分钟内随机移除。如需在下次故障后保留副本，请在所有节点上设置 after-crash: keep。"), "")
 

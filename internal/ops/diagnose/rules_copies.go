@@ -44,9 +44,6 @@ func (s *draft) copiesFade() bool {
 	return s.replicas > 0 && slices.ContainsFunc(s.live, func(m *member) bool { return !m.keepsCopies() })
 }
 
-// mayAdviseKeep leaves linked clusters out, which refuse the setting.
-func (s *draft) mayAdviseKeep() bool { return s.copiesFade() && len(s.Links) == 0 }
-
 func uncopied(s *draft, m *member) *Finding {
 	c := copiesOf(&m.last)
 	if !exposed(c) || len(s.Changes) > 0 || (s.unsharded && s.has(m)) {
@@ -72,12 +69,9 @@ func uncopied(s *draft, m *member) *Finding {
 			"请增加一个节点来存放副本；若只运行这一个节点，请将 replicas 设为 0。"), "")
 	case !slices.ContainsFunc(s.live, (*member).full):
 		return f.step(say("See which member is behind.", "查看哪个节点的副本落后。"), m.redisCLI("INFO replication"))
-	case s.mayAdviseKeep():
-		f.step(say("Set after-crash: keep on every node. Without it, a full node keeps no replicas.", "在所有节点上设置 after-crash: keep，否则内存已满的节点不保留副本。"), "")
-	case !s.copiesFade():
-		f.step(say("Raise replica-memory, which limits the replicas of a full node.", "调高 replica-memory，它限制了内存已满的节点可保留的副本。"), "")
 	}
 
+	f.step(say("Raise replica-memory, which limits the replicas of a full node.", "调高 replica-memory，它限制了内存已满的节点可保留的副本。"), "")
 	return f.step(say("See what one more node would change.", "评估增加一个节点的效果。"), s.ringcache("cluster plan add"))
 }
 
@@ -88,9 +82,6 @@ func afterCrashDiffers(s *draft, m *member) *Finding {
 	}
 
 	f := finding(Info, 0, say("lacks after-crash: keep, so its replicas would fade", "未设置 after-crash: keep，其副本会在故障后淡出"))
-	if m.status.AfterCrash == "" {
-		return f.step(say("Upgrade {0}: its release does not have the setting.", "请升级 {0}：其版本不支持该设置。", m.Addr), "")
-	}
 
 	return f.step(say("Set it on {0}, and restart that node.", "在 {0} 上设置后重启该节点。", m.Addr), "")
 }

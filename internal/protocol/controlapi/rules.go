@@ -19,6 +19,7 @@ const (
 const (
 	RuleByCommand = "cluster"
 	RuleByConfig  = "config"
+	RuleByDefault = "default" // the stock class
 )
 
 // Rules are those of one kind that a member follows. RING RULES returns them for each kind.

@@ -8,7 +8,6 @@ package keyclass
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +19,8 @@ const (
 	// MaxClasses bounds a list of classes, and MaxPatterns each of them.
 	MaxClasses  = 8
 	MaxPatterns = 16
+	// MaxInForce has room for the stock class beside those.
+	MaxInForce = MaxClasses + 1
 	// MaxPercent is how much of a node's memory all quotas can have together.
 	MaxPercent = 60
 
@@ -35,32 +36,9 @@ type Class struct {
 	Patterns []keypattern.Pattern
 	Bytes    int64
 	Percent  float64
-	// Yielding is how many of the last patterns apply only to keys that fit no other class. No text says that.
-	Yielding int
-}
-
-// Firm returns the class without the patterns that yield.
-func (c Class) Firm() Class {
-	c.Patterns = c.Patterns[:len(c.Patterns)-c.Yielding]
-	c.Yielding = 0
-
-	return c
-}
-
-// YieldTo returns the class without those yielding patterns that one of the others has too.
-func (c Class) YieldTo(others ...Class) Class {
-	left := c.Firm()
-	yielding := c.Patterns[len(left.Patterns):]
-	left.Patterns = slices.Clone(left.Patterns)
-
-	for _, p := range yielding {
-		if !slices.ContainsFunc(others, func(o Class) bool { return o.Name != c.Name && slices.Contains(o.Patterns, p) }) {
-			left.Patterns = append(left.Patterns, p)
-			left.Yielding++
-		}
-	}
-
-	return left
+	// Stock marks the class that every node has unasked. Its patterns apply only to keys that fit no other class,
+	// and it gets only the memory that the other classes do not use. No text says that.
+	Stock bool
 }
 
 // ParseAll reads one class from each line.

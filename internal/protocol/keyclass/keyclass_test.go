@@ -37,7 +37,7 @@ func TestClassesAsPeopleWriteThem(t *testing.T) {
 
 func TestDefaultQuotasFitTheShareOfReplicas(t *testing.T) {
 	classes := make([]Class, 2)
-	for _, room := range []Room{{1e9, 0.25, 1, 0, false}, {1e9, 0.25, 2, 0, false}, {1e9, 0.01, 1, 0, false}, {1e9, 0.75, 1, 0, false}} {
+	for _, room := range []Room{{1e9, 0.25, 1, 0, 0, false}, {1e9, 0.25, 2, 0, 0, false}, {1e9, 0.01, 1, 0, 0, false}, {1e9, 0.75, 1, 0, 0, false}} {
 		own := room.Quota(classes, 0, false)
 		copies := room.Quota(classes, 0, true)
 		if own == 0 || copies < own*int64(room.Replicas) || 2*copies > room.ForReplicas() {
@@ -53,11 +53,26 @@ func FuzzParseAll(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, text string) {
 		classes, err := ParseAll(strings.Split(text, ";"))
-		room := Room{1 << 30, 0.25, 1, 0, false}
+		room := Room{1 << 30, 0.25, 1, 0, 0, false}
 		for i := 0; err == nil && i < len(classes); i++ {
 			if quota := room.Quota(classes, i, false); quota < 0 || quota > room.ForKeys() {
 				t.Errorf("a quota of %d", quota)
 			}
 		}
 	})
+}
+
+func TestStockClassGetsWhatTheOthersDoNotUse(t *testing.T) {
+	classes, err := ParseSetting([]string{"rows high row:* quota=50%"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// All classes together can have 600 of these bytes.
+	for taken, want := range map[int64]int64{0: 150, 450: 150, 500: 100, 700: 0} {
+		room := Room{Memory: 1000, Taken: taken}
+		if rows, stock := room.Quota(classes, 0, false), room.Quota(classes, 1, false); (rows != 500) || (stock != want) {
+			t.Errorf("with %d bytes of rows, they get %d and the stock class %d; want 500 and %d", taken, rows, stock, want)
+		}
+	}
 }

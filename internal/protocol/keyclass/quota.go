@@ -39,6 +39,8 @@ type Room struct {
 	ReplicaShare float64 // of Memory; 0 if a full node keeps no replicas
 	Replicas     int     // of each key; at least 1 with a share
 	Buffers      int64   // what the process takes from Memory at present, if the policy evicts for that
+	// Taken is how much of their quotas the other classes use. The stock class gets no more than the rest.
+	Taken int64
 	// Unsharded says that the node has either all keys or only their replicas, so those need no share of their own.
 	Unsharded bool
 }
@@ -67,6 +69,11 @@ func (r Room) Quota(classes []Class, class int, replicas bool) int64 {
 // cost of another, and an infinite growth tells how far one could.
 func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas bool, growth float64) int64 {
 	each, sum := r.Wishes(classes)
+	taken := 0.0
+	if classes[class].Stock {
+		sum = each[class]
+		taken = float64(r.Taken)
+	}
 	wished := float64(max(sum, 1))
 
 	left := r
@@ -80,9 +87,9 @@ func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas boo
 		times = float64(r.Replicas) * unevenReplicas
 	}
 
-	times = min(times, most/wished)
+	times = min(times, max(most-taken, 0)/wished)
 	if growth > 1 && times > 0 {
-		times = min(times*growth, mostGrown/wished)
+		times = min(times*growth, (mostGrown-taken)/wished)
 	}
 
 	return int64(float64(each[class]) * times)
@@ -98,8 +105,8 @@ func (r Room) forReplicasWithin(usable int64, wished, part float64) float64 {
 	return max(lowered, min(whole, besideKeys))
 }
 
-// Wishes returns the bytes that each class asks for, and their sum.
-func (r Room) Wishes(classes []Class) (each [MaxClasses]int64, sum int64) {
+// Wishes returns the bytes that each class asks for, and their sum without the stock class, for which no other shrinks.
+func (r Room) Wishes(classes []Class) (each [MaxInForce]int64, sum int64) {
 	shared := defaultPercent / 100.0
 	if r.Unsharded {
 		shared = unshardedPercent / 100.0
@@ -109,13 +116,16 @@ func (r Room) Wishes(classes []Class) (each [MaxClasses]int64, sum int64) {
 
 	sharers := 0.0
 	for i := range classes {
-		if !classes[i].hasQuota() {
+		if !classes[i].hasQuota() && !classes[i].Stock {
 			sharers++
 		}
 	}
 
 	for i := range classes {
 		switch c := &classes[i]; {
+		case c.Stock:
+			each[i] = int64(float64(r.Memory) * shared)
+			continue
 		case c.Bytes > 0:
 			each[i] = min(c.Bytes, r.Memory)
 		case c.Percent > 0:

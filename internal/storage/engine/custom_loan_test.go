@@ -241,7 +241,7 @@ func TestAPolicySeesOnlyTheBytesOfTheNodesOwnKeys(t *testing.T) {
 	}
 	check("beside copies", own)
 
-	h.e.KeepPlace(false)
+	h.e.KeepPlace()
 	h.e.SetServing(hostSlots, true)
 	check("beside stand-ins", own)
 

@@ -34,7 +34,7 @@ const (
 // promises is one list of classes, with their use by all shards.
 type promises struct {
 	classes  []keyclass.Class
-	patterns []classPattern // the narrowest first, and those that yield after the others
+	patterns []classPattern // the narrowest first, and those of the stock class after the others
 	initials [256]bool      // of the keys that may fit one
 	// ranked are the numbers in Engine.classes of those above the default, the highest first. They follow
 	// classes in accounts, and are promised nothing but copies.
@@ -83,12 +83,12 @@ func (e *Engine) newPromises(classes []keyclass.Class) *promises {
 	t := &promises{classes: classes}
 	var yielding []classPattern
 	for i, c := range classes {
-		firm := c.Firm().Patterns
-		for _, p := range firm {
-			t.patterns = append(t.patterns, classPattern{p, i})
+		patterns := &t.patterns
+		if c.Stock {
+			patterns = &yielding
 		}
-		for _, p := range c.Patterns[len(firm):] {
-			yielding = append(yielding, classPattern{p, i})
+		for _, p := range c.Patterns {
+			*patterns = append(*patterns, classPattern{p, i})
 		}
 	}
 
@@ -158,7 +158,7 @@ func (e *Engine) HasClass(name string) bool {
 // keyClassOf needs a classBook.
 func (s *shard) keyClassOf(r record) int { return s.book.of(s.e.dbOf(r), s.key(r)) }
 
-// SetKeyClasses replaces the classes by a result of keyclass.ParseAll. It reads all keys of a shard in one
+// SetKeyClasses replaces the classes by a result of keyclass.ParseSetting. It reads all keys of a shard in one
 // hold. Meanwhile the accounts are too low, which errs on the side of keeping.
 func (e *Engine) SetKeyClasses(classes []keyclass.Class) {
 	e.limitMu.Lock()
@@ -285,6 +285,11 @@ func (e *Engine) grownQuota(t *promises, class int, copies bool, growth float64)
 	room.Unsharded = e.Sharding == ring.Unsharded
 	if copies {
 		room.Buffers = e.evictedForOutside()
+	}
+
+	// The stock class is the last one.
+	for other := 0; t.classes[class].Stock && (other < class); other++ {
+		room.Taken += min(t.account(other, copies).bytes.Load(), e.quota(t, other, copies))
 	}
 
 	// A lowered limit counts at once, since a volatile policy evicts before it lowers the ceiling.

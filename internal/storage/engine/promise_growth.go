@@ -82,7 +82,7 @@ func (e *Engine) EndGrowth() {
 // heldBytes divides one account of each class between the usual slots and the guests.
 type heldBytes struct {
 	usualSlots    int
-	usual, guests [keyclass.MaxClasses]int64
+	usual, guests [keyclass.MaxInForce]int64
 }
 
 func (e *Engine) countHeld(t *promises, g Growth) (held heldBytes) {

@@ -101,16 +101,16 @@ func TestBuffersCostAClassItsCopies(t *testing.T) {
 	}
 }
 
-func TestYieldingPatternsTakeNoKeyOfAnotherClass(t *testing.T) {
+func TestStockClassTakesNoKeyOfAnotherClass(t *testing.T) {
 	classes := classesOf(t, `mine high db1:""* se*`, "stock high sess:* session:* sf_s*")
-	classes[1].Yielding = 2
+	classes[1].Stock = true
 	promises := newSite(t, Options{KeyClasses: classes}).promises.Load()
 
 	for _, c := range []struct {
 		db    DB
 		key   string
 		class int
-	}{{0, "sess:1", 1}, {1, "sess:1", 1}, {0, "session:1", 0}, {0, "sf_s1", 1}, {1, "sf_s1", 0}, {0, "row", noClass}} {
+	}{{0, "sess:1", 0}, {1, "sess:1", 0}, {0, "session:1", 0}, {0, "sf_s1", 1}, {1, "sf_s1", 0}, {0, "row", noClass}} {
 		if got := promises.of(c.db, []byte(c.key)); got != c.class {
 			t.Errorf("%s in database %d has class %d, want %d", c.key, c.db, got, c.class)
 		}

@@ -14,7 +14,7 @@ import (
 const (
 	// PlaceFor is how long an absent member keeps its place by default.
 	PlaceFor = 2 * time.Minute
-	// lazyFor is for how many ms Options.LazyRefills waits. Owners hear of its end with a heartbeat.
+	// lazyFor is for how many ms rows get no new copies after a member has saved. Owners hear of its end with a heartbeat.
 	lazyFor = 20_000
 	// slackPart is the part of the memory, as a divisor, that the holes and arrivals of a takeover may need.
 	slackPart = 8
@@ -34,15 +34,12 @@ type absence struct {
 	lazyUntil atomic.Int64
 	// holes is how many bytes of dropped slots closeHolesOfDrops may still try to free.
 	holes atomic.Int64
-	// eager lets hot copies have the whole share all the same. Only cold ones wait then.
-	eager atomic.Bool
 	// leaving says that this node is the one to go, and is final.
 	leaving atomic.Bool
 }
 
-// KeepPlace says that a member is away from now on. With eager, served entries are evicted for copies of hot keys.
-func (e *Engine) KeepPlace(eager bool) {
-	e.absence.eager.Store(eager)
+// KeepPlace says that a member is away from now on.
+func (e *Engine) KeepPlace() {
 	e.absence.until.Store(e.now() + PlaceFor.Milliseconds())
 	e.absence.crashUntil.Store(e.absence.until.Load())
 }
@@ -58,11 +55,8 @@ func (e *Engine) KeepPlaceOfSaved(within time.Duration) {
 		within = 0
 	}
 
-	a.eager.Store(false)
 	a.until.Store(e.now() + max(within, PlaceFor).Milliseconds())
-	if e.lazyRefills {
-		e.absence.lazyUntil.Store(e.now() + lazyFor)
-	}
+	a.lazyUntil.Store(e.now() + lazyFor)
 }
 
 // KeepsPlace reports whether the time of the last KeepPlace is still running.
@@ -106,7 +100,7 @@ func (e *Engine) shareOfRows() int64 {
 		return share
 	case a.leaving.Load():
 		return 0
-	case a.eager.Load() || !e.KeepsPlace():
+	case !e.KeepsPlace():
 		return share
 	}
 
@@ -168,7 +162,7 @@ func (s *shard) refillsWait(now int64) bool {
 // closeHolesOfStandIns frees a block by compacting sooner than usual. The share does not count the holes that
 // stand-ins and the copies among them leave, so the node's own entries would pay for those.
 func (s *shard) closeHolesOfStandIns() bool {
-	return s.e.standInBytes() > 0 && !s.e.absence.eager.Load() && s.reclaim(strayShare)
+	return s.e.standInBytes() > 0 && s.reclaim(strayShare)
 }
 
 // closeHolesOfDrops is the same for the copies that follow dropped slots, as after a member's restart. A refill

@@ -21,7 +21,7 @@ func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newHolderOfSlot(t, slot, standIns)
 			h.SetReplica(slot, false)
-			h.KeepPlace(false)
+			h.KeepPlace()
 			h.SetServing(slot, true)
 			before := h.Stats().ServedKeys
 			h.copy(0, shareKeys, unreadForAMinute, true)
@@ -47,7 +47,7 @@ func TestHotCopiesAndTheHeapEvictedOwnEntriesInARestart(t *testing.T) {
 	for name, begin := range map[string]func(h *holder){
 		"the owner is back from a restart in place": func(h *holder) { h.SetReserve(slot, true) },
 		"this node stops":     func(h *holder) { h.NoteLeaving() },
-		"the owner is frozen": func(h *holder) { h.KeepPlace(false) },
+		"the owner is frozen": func(h *holder) { h.KeepPlace() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHolderOfSlot(t, slot, standIns)
@@ -115,7 +115,7 @@ func TestWritesToStandInsPushedCopiesOut(t *testing.T) {
 
 	h := newHolderOfSlot(t, slot, shareKeys/5)
 	h.copy(0, shareKeys*4/5, hottest, false)
-	h.KeepPlace(false)
+	h.KeepPlace()
 	h.SetServing(slot, true)
 	before := h.Stats().ReplicaKeys
 

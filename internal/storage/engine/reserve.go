@@ -10,7 +10,7 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	if !on {
 		s.setPromoted(slot&(Slots-1), 0)
 	} else if st.promoted != 0 {
-		e.KeepPlace(false) // stand-ins are on their way back, and will be copies again
+		e.KeepPlace() // stand-ins are on their way back, and will be copies again
 	}
 	st.reserve = on && !st.replica
 }

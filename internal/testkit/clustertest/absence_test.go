@@ -1,12 +1,14 @@
 package clustertest
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -68,7 +70,7 @@ func TestRestartOfFirstNodeEmptiedTheCluster(t *testing.T) {
 func TestCutOffNodeEmptiedTheCluster(t *testing.T) {
 	for replicas := range 2 {
 		simulate(t, func(t *testing.T, s *Sim) {
-			s.Change = func(o *node.Options) { o.Replicas, o.JoinSteps = replicas, 2 }
+			s.Change = func(o *node.Options) { o.Replicas, o.JoinSteps = cmp.Or(replicas, setting.NoReplicas), 2 }
 			filled(t, s, "a", "b", "c")
 			key := keyOf(placedAt(t, s, "c"))
 			s.Do("c", "SET", key, "old")

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 func (h *heated) replicaKeys() (keys int64) {
@@ -29,10 +28,9 @@ func (h *heated) crash(name string) int64 {
 }
 
 // newFullyCopied is a full cluster that has a copy of nearly every key. Half of the keys are in use.
-func newFullyCopied(t *testing.T, s *Sim, rebuild, dir string) *heated {
+func newFullyCopied(t *testing.T, s *Sim, dir string) *heated {
 	h := newFullWithCopies(t, s, func(o *node.Options) {
 		o.ReplicaMemory = 0.5
-		o.ReplicaRebuild = rebuild
 		o.WarmDir = dir
 	})
 	h.heatUp(int(h.servedKeys() / 2))
@@ -42,27 +40,20 @@ func newFullyCopied(t *testing.T, s *Sim, rebuild, dir string) *heated {
 }
 
 // Between two nodes the hot keys exceed rank.HotPercent of the copies, so lots decide among them. Two crashes
-// leave 93 to 100 per cent of them with eager, and 72 to 80 with gentle.
-func TestCrashEvictedTheKeysOfTheSurvivors(t *testing.T) {
-	for rebuild, want := range map[string]struct{ keysAfterOne, hotAfterTwo int }{ // per cent
-		setting.RebuildEager:  {70, 85},
-		setting.RebuildGentle: {97, 60},
-	} {
-		t.Run(rebuild, func(t *testing.T) {
-			simulate(t, func(t *testing.T, s *Sim) {
-				h := newFullyCopied(t, s, rebuild, "")
-				keys := h.servedKeys()
+// leave 72 to 80 per cent of them.
+func TestCrashEvictsNoKeysOfTheSurvivors(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		h := newFullyCopied(t, s, "")
+		keys := h.servedKeys()
 
-				afterOne := h.crash("c")
-				afterTwo := h.crash("b")
-				t.Logf("of %d keys, one crash leaves %d and two %d, with %d of %d hot ones", keys, afterOne, afterTwo, h.hotLeft(), len(h.hot))
+		afterOne := h.crash("c")
+		afterTwo := h.crash("b")
 
-				if int(100*afterOne/keys) < want.keysAfterOne || 100*h.hotLeft()/len(h.hot) < want.hotAfterTwo {
-					t.Errorf("want %+v per cent", want)
-				}
-			})
-		})
-	}
+		if (100*afterOne/keys < 97) || (100*h.hotLeft()/len(h.hot) < 60) {
+			t.Errorf("of %d keys, one crash leaves %d and two %d, with %d of %d hot ones; want 97 %% after one, and 60 %% of the hot ones",
+				keys, afterOne, afterTwo, h.hotLeft(), len(h.hot))
+		}
+	})
 }
 
 func TestCopiesStayedFewAfterAnAbsence(t *testing.T) {
@@ -73,7 +64,7 @@ func TestCopiesStayedFewAfterAnAbsence(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			simulate(t, func(t *testing.T, s *Sim) {
-				h := newFullyCopied(t, s, setting.RebuildLazy, dir)
+				h := newFullyCopied(t, s, dir)
 				h.drain("c")
 				end(h)
 				h.flood("new", 2000)
@@ -88,16 +79,14 @@ func TestCopiesStayedFewAfterAnAbsence(t *testing.T) {
 	}
 }
 
-func TestOnlyLazyNodesWithRoomWaitForAMemberThatSaved(t *testing.T) {
+func TestNodesWithRoomWaitOnlyForAMemberThatSaved(t *testing.T) {
 	const keys = 900
 
 	for _, c := range []struct {
-		rebuild      string
 		saves, waits bool
 	}{
-		{setting.RebuildLazy, true, true},
-		{setting.RebuildLazy, false, false},
-		{setting.RebuildGentle, true, false},
+		{true, true},
+		{false, false},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			dir := t.TempDir()
@@ -106,8 +95,6 @@ func TestOnlyLazyNodesWithRoomWaitForAMemberThatSaved(t *testing.T) {
 					o.MaxMemory = fullMemory
 					o.WarmDir = dir
 					o.Replicas = 1
-					o.AfterCrash = setting.AfterCrashKeep
-					o.ReplicaRebuild = c.rebuild
 				})
 				pass(8 * time.Second)
 

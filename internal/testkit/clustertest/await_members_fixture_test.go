@@ -83,7 +83,6 @@ func (c *rebooted) open(name string) *SimNode {
 		o.KeepJoining = true
 		o.JoinSteps = 2
 		o.Replicas = 1
-		o.AfterCrash = "keep"
 		o.KeyClasses = []string{"sessions high sess:*"}
 		o.AwaitMembers = awaitMembers
 		o.Scripts = lua.New(nil)

@@ -9,11 +9,12 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 func underFade(o *node.Options) {
-	o.Replicas = 0
+	o.Replicas = setting.NoReplicas
 	o.AfterCrash = "fade"
 }
 
@@ -61,7 +62,7 @@ func TestSessionsReadAsAbsentWhileAllNodesStart(t *testing.T) {
 
 // This is the control of the test above, and what earlier releases do.
 func TestSessionsMissInAStartOfAllByDefault(t *testing.T) {
-	withSessions(t, func(o *node.Options) { o.AwaitMembers = 0 }, func(c *rebooted) {
+	withSessions(t, func(o *node.Options) { o.AwaitMembers = -1 }, func(c *rebooted) {
 		c.term("a", "b", "c")
 
 		end := c.visit("sess:%d", "a")

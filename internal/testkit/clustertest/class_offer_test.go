@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
@@ -80,7 +79,6 @@ func TestClassIsOfferedForSessionsWithoutReplicas(t *testing.T) {
 			o.MaxMemory = 8 << 20
 			o.Policy = "lru"
 			o.Replicas = 1
-			o.AfterCrash = setting.AfterCrashKeep
 		})
 		write := func(prefix string, keys int) {
 			for i := range keys {

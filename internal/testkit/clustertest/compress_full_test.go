@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -95,8 +96,7 @@ func (change fullChange) share(t *testing.T, compress bool) (before int, percent
 		c := &fullRows{heated: newHeated(t, s, 0, func(o *node.Options) {
 			o.MaxMemory = 4 << 20
 			o.Engine.Shards = 1
-			o.Replicas = change.replicas
-			o.AfterCrash = setting.AfterCrashKeep
+			o.Replicas = cmp.Or(change.replicas, setting.NoReplicas)
 			if o.Host == "small" {
 				o.MaxMemory /= 2
 			}

@@ -1,12 +1,14 @@
 package clustertest
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -26,7 +28,6 @@ func withCrashReport(t *testing.T, names string, change func(*node.Options), sto
 		s.Gossip = NewGossipNet(s.Net)
 		s.Change = func(o *node.Options) {
 			o.Replicas = 1
-			o.AfterCrash = controlapi.AfterCrashKeep
 			change(o)
 		}
 
@@ -137,7 +138,7 @@ func TestFullClusterLostItsKeysAndNeededNothing(t *testing.T) {
 func TestLossOfTwoNodesWasJudgedByTheSetting(t *testing.T) {
 	for _, replicas := range []int{1, 2} {
 		t.Run(fmt.Sprint("replicas=", replicas), func(t *testing.T) {
-			withCrashReport(t, "abcde", func(o *node.Options) { o.Replicas = replicas }, func(s crashReport) {
+			withCrashReport(t, "abcde", func(o *node.Options) { o.Replicas = cmp.Or(replicas, setting.NoReplicas) }, func(s crashReport) {
 				s.write(2000, 10)
 
 				s.Kill("b")

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
@@ -20,7 +19,6 @@ func beforeAJoin(t *testing.T, s *Sim, change func(*node.Options)) *heated {
 	h := newHeated(t, s, 0, func(o *node.Options) {
 		o.MaxMemory = fullMemory
 		o.Replicas = 1
-		o.AfterCrash = setting.AfterCrashKeep
 		change(o)
 	})
 	pass(4 * time.Second) // until holders accept the slots that have just moved

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 func TestForgottenNodeStayedInClusterNodes(t *testing.T) {
@@ -71,7 +69,7 @@ func TestReplicasWaitedForAForgottenNode(t *testing.T) {
 	dir := t.TempDir()
 
 	simulate(t, func(t *testing.T, s *Sim) {
-		h := newFullyCopied(t, s, setting.RebuildLazy, dir)
+		h := newFullyCopied(t, s, dir)
 		share := func() int64 {
 			h.flood("new", 2000)
 			pass(15 * time.Second)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 const (
@@ -20,7 +19,6 @@ func newFullWithFiles(t *testing.T, s *Sim, dir string) *heated {
 		o.MaxMemory = fullMemory
 		o.WarmDir = dir
 		o.Replicas = 1
-		o.AfterCrash = setting.AfterCrashKeep
 	})
 	pass(4 * time.Second) // until holders accept the slots that have just moved
 

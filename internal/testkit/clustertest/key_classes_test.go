@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 // The logins are never read, look like the rows, and fill most of the quotas of two nodes.
@@ -18,7 +17,6 @@ func TestFullClusterLostIdleKeysOfAClass(t *testing.T) {
 		h := newHeated(t, s, 0, func(o *node.Options) {
 			o.MaxMemory = memory
 			o.Replicas = 1
-			o.AfterCrash = setting.AfterCrashKeep
 			o.KeyClasses = []string{"logins high key:1*"}
 		})
 		pass(4 * time.Second)

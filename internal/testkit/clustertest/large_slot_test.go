@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -17,7 +16,6 @@ func TestStopHandsALargeSlotToItsReplicaWithoutSendingItAgain(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		s.Change = func(o *node.Options) {
 			o.Replicas = 1
-			o.AfterCrash = setting.AfterCrashKeep
 			o.JoinSteps = 1
 			o.MaxMemory = 64 << 20
 		}

@@ -128,7 +128,6 @@ func TestLostZoneDroppedSecondCopies(t *testing.T) {
 		t.Run(apart.String(), func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				s.Change = func(o *node.Options) {
-					o.AfterCrash = "keep"
 					o.JoinSteps = 1
 					o.Zone = fmt.Sprint(o.Host[0] % 3)
 				}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -121,7 +120,6 @@ func TestRollingRestartKeepsTheKeysOfAFullClusterUnderACustomPolicy(t *testing.T
 			o.MaxMemory = fullMemory
 			o.WarmDir = dir
 			o.Replicas = 1
-			o.AfterCrash = setting.AfterCrashKeep
 			o.Eviction = reportsLast{}
 		})
 		pass(4 * time.Second) // until holders accept the slots that have just moved

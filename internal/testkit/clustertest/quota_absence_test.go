@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -61,8 +60,6 @@ func (p shopPlan) play(t *testing.T, story func(s *shop)) {
 }
 
 func (p shopPlan) configure(o *node.Options, dir string) {
-	o.Profile = setting.ProfileProduction
-	o.Addr = o.Host + ":7001" // without one, the profile sets no replicas
 	o.JoinSteps = 2
 	o.OnShutdown = func(string) {}
 	o.DataDir = filepath.Join(dir, o.Host)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 // What is lent does not outlive a failure of its taker. That is worth it only if the slots come back.
@@ -19,7 +18,6 @@ func TestFullMembersLendNothingWhileANodeIsRemoved(t *testing.T) {
 		simulate(t, func(t *testing.T, s *Sim) {
 			s.Change = func(o *node.Options) {
 				o.MaxMemory = 4 << 20
-				o.AfterCrash = setting.AfterCrashKeep
 				o.OnShutdown = func(string) {}
 			}
 			replicaCluster(t, s, 1, "a", "b", "c", "g") // with these IDs, each step moves slots between those that stay

@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -18,7 +19,6 @@ import (
 func newFullWithCopies(t *testing.T, s *Sim, change func(*node.Options)) *heated {
 	h := newHeated(t, s, 0, func(o *node.Options) {
 		o.Replicas = 1
-		o.AfterCrash = setting.AfterCrashKeep
 		change(o)
 	})
 	pass(4 * time.Second) // until holders accept the slots that have just moved
@@ -103,7 +103,7 @@ type twoCrashes struct {
 func (c twoCrashes) play(t *testing.T, s *Sim) {
 	h := newFullWithCopies(t, s, func(o *node.Options) {
 		o.Policy = c.policy
-		o.Replicas = c.replicas
+		o.Replicas = cmp.Or(c.replicas, setting.NoReplicas)
 	})
 	h.heatUp(c.hotKeys)
 
@@ -183,8 +183,10 @@ func TestHalfOfTheMemoryHoldsNearlyAllCopies(t *testing.T) {
 	})
 }
 
-func TestFullClusterWithoutCopiesSaidThatItHadThem(t *testing.T) {
-	for mode, want := range map[string]int64{setting.AfterCrashFade: 0, setting.AfterCrashKeep: 1} {
+func TestFullClusterHasCopiesWhateverBecomesOfThemAfterACrash(t *testing.T) {
+	const want = 1
+
+	for _, mode := range []string{setting.AfterCrashFade, setting.AfterCrashKeep} {
 		t.Run(mode, func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				h := newFullWithCopies(t, s, func(o *node.Options) { o.AfterCrash = mode })
@@ -234,7 +236,6 @@ func TestWaitCountedCopiesThatWereCrowdedOut(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		s.Change = func(o *node.Options) {
 			o.Replicas = 1
-			o.AfterCrash = setting.AfterCrashKeep
 			o.MaxMemory = heatMemory
 			if o.Host == "b" {
 				o.MaxMemory *= 4

@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -17,7 +19,7 @@ func openReplica(t *testing.T, s *Sim, replicas int, name string, seeds ...strin
 	for i := range seeds {
 		seeds[i] += ":7001"
 	}
-	n := s.Open(name, func(o *node.Options) { o.Replicas = replicas }, seeds...)
+	n := s.Open(name, func(o *node.Options) { o.Replicas = cmp.Or(replicas, setting.NoReplicas) }, seeds...)
 	if err := n.Node.Start(context.Background()); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -18,7 +17,6 @@ func TestReplicaThatCannotTakeATTLDropsItsCopy(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		s.Change = func(o *node.Options) {
 			o.Replicas = 1
-			o.AfterCrash = setting.AfterCrashKeep
 			o.Policy = "noeviction"
 			o.JoinSteps = 1
 			o.MaxMemory = 4 << 20

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 // Bounded loads make a join move some slots between the old members. The joiner is to hold their replicas, and has none yet.
@@ -19,7 +18,6 @@ func TestACrashAfterAJoinOfFullNodesKeepsTheSlotsThatMovedBetweenThem(t *testing
 			h := newHeated(t, s, 0, func(o *node.Options) {
 				o.MaxMemory = fullMemory
 				o.Replicas = 1
-				o.AfterCrash = setting.AfterCrashKeep
 				o.KeyClasses = []string{"sessions high sess:*"}
 				o.Bound = 1.001 // so that many slots are not at their first choice
 			})

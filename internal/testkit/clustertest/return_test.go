@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -39,7 +41,7 @@ func TestReturn(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				c := NewClocks()
 				s.Clock = c.Of
-				s.Change = func(o *node.Options) { o.Replicas = tc.replicas }
+				s.Change = func(o *node.Options) { o.Replicas = cmp.Or(tc.replicas, setting.NoReplicas) }
 				for _, name := range []string{"a", "b", "c"} {
 					s.Add(name, "a")
 				}

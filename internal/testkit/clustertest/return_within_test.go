@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -17,7 +16,6 @@ func slowDisks(t *testing.T, s *Sim, dir string, wait time.Duration) *heated {
 	h := newFullWithCopies(t, s, func(o *node.Options) {
 		o.MaxMemory = 4 << 20
 		o.WarmDir = dir
-		o.ReplicaRebuild = setting.RebuildLazy
 		o.ReturnWithin = wait
 		o.KeyClasses = []string{"sessions high sess* quota=8%"}
 	})

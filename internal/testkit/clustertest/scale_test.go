@@ -54,7 +54,6 @@ func newMeteredSim(t *testing.T) *meteredSim {
 	s := &meteredSim{Sim: NewSim(t), t: t}
 	s.Change = func(o *node.Options) {
 		o.Replicas = 1
-		o.AfterCrash = "keep"
 		o.JoinTimeout = 10 * time.Second
 		dial := o.Dialer
 		o.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {

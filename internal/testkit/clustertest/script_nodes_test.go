@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -142,7 +144,7 @@ func (r *scriptRun) start(c *scriptCall) (job, error) {
 			}
 		}
 		n := r.s.Open(name, func(o *node.Options) {
-			o.Replicas, o.JoinSteps, o.MaxValue = r.replicas, r.steps, r.maxValue
+			o.Replicas, o.JoinSteps, o.MaxValue = cmp.Or(r.replicas, setting.NoReplicas), r.steps, r.maxValue
 			o.Placement, o.Tokens, o.Bound = r.params.Placement, r.params.Tokens, r.params.Bound
 			if c.opts["id"] != "" {
 				o.ID = r.s.ID(c.opts["id"])

@@ -52,8 +52,6 @@ func TestSickMachineGotItsSlotsBackAgainAndAgain(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				s.Gossip = NewGossipNet(s.Net)
 				s.Change = func(o *node.Options) {
-					o.TakeoverAfter = 5 * time.Second
-					o.SteadyAfter = time.Minute
 				}
 				for _, name := range []string{"a", "b", "c"} {
 					s.Add(name, "a")

@@ -113,7 +113,6 @@ func TestNodeThatDroppedItsWeightOnWakingServedOldValues(t *testing.T) {
 		clocks := NewClocks()
 		u := newUnplugged(t, s, 3, questions.install, func(o *node.Options) {
 			o.Now = clocks.Of(o.Host)
-			o.SteadyAfter = time.Minute
 		})
 
 		u.freezeZ(clocks, "old")

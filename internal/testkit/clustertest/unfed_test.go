@@ -18,7 +18,6 @@ func TestUnfedReplicasBroughtDeletedKeysBack(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
 				s.Change = func(o *node.Options) {
-					o.AfterCrash = "keep"
 					o.JoinSteps = 1
 				}
 				replicaCluster(t, s, c.theirs, "a", "b", "c")

@@ -37,7 +37,6 @@ func newUnplugged(t *testing.T, s *Sim, members int, changes ...func(*node.Optio
 	s.Change = func(o *node.Options) {
 		o.JoinSteps = 1
 		o.Replicas = 1
-		o.AfterCrash = "keep"
 		for _, change := range changes {
 			change(o)
 		}

@@ -24,7 +24,6 @@ func withPlacement(s *Sim, dir, placement string) {
 		o.DataDir = filepath.Join(dir, o.Host)
 		o.Placement = placement
 		o.Replicas = 1
-		o.AfterCrash = "keep"
 	}
 }
 

@@ -124,7 +124,6 @@ func TestFieldsExpiredOnANodeWithAnotherClock(t *testing.T) {
 			s.Change = func(o *node.Options) {
 				o.JoinSteps = 1
 				o.Replicas = 1
-				o.AfterCrash = "keep"
 			}
 			startWrong(t, s, "a", 0)
 

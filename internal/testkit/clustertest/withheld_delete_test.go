@@ -9,7 +9,7 @@ import (
 
 // These commands look a key up first, and so find nothing to remove while it is withheld.
 func TestRemovedValueReturnsWhenItsFileIsVerified(t *testing.T) {
-	withSessions(t, func(o *node.Options) { o.AwaitMembers = 0 }, func(c *rebooted) {
+	withSessions(t, func(o *node.Options) { o.AwaitMembers = -1 }, func(c *rebooted) {
 		c.term("a", "b", "c")
 		c.startApart(0, "a")
 

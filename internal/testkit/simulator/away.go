@@ -87,7 +87,7 @@ func (w *world) keepsSessions(s *site) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	roomy := s.filled == 0 || (w.keep && w.classes)
+	roomy := s.filled == 0 || w.classes
 
 	return w.replicas > 0 && !w.linkable && roomy
 }

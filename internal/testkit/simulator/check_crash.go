@@ -144,7 +144,7 @@ func (w *world) noteWait(wait *call) {
 func (w *world) countCopies(p *process) {
 	s := p.machine.site
 	// Only under keep does a full node have room for copies.
-	possible := w.holders(s) > 0 && w.inOnePiece(s) && (w.keep || s.filled == 0)
+	possible := w.holders(s) > 0 && w.inOnePiece(s)
 	complete := w.atRest(s) && s.synced.After(maxTime(s.moved, s.lastHarm))
 	// The nodes that refill p have to keep what they give until it has other copies.
 	refilling := s.movers == 1 && s.moved.Equal(p.born) && !p.warm && !s.lastHarm.After(p.born)

@@ -98,7 +98,7 @@ func (d *author) drawComebacks() {
 	d.sites = []string{eastNames}
 	nodes := strings.Split(eastNames[:pick(d, []int{3, 4, 5})], "")
 
-	d.say("cluster replicas=%d after-crash=keep %s", pick(d, []int{1, 1, 2}), pick(d, []string{"", "takeover=quick classes=yes rebuild=lazy", "warm-rate=100"}))
+	d.say("cluster replicas=%d %s", pick(d, []int{1, 1, 2}), pick(d, []string{"takeover=slow", "classes=yes", "warm-rate=100"}))
 	d.say("machine east dir=yes")
 	d.startNodes(nodes)
 	d.say("wait settled")

@@ -59,21 +59,20 @@ func idOf(name string) (id topology.NodeID) {
 func (w *world) setUp(a Act) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.replicas = w.number(a.Options["replicas"], 0)
+	w.replicas = w.number(a.Options["replicas"], w.replicas)
 	w.warmRate = w.number(a.Options["warm-rate"], 0)
 
 	mode := a.Options["after-crash"]
 	if mode != "" && mode != "fade" && mode != "keep" {
 		w.tb.Fatalf("%s: after-crash is %q; allowed: fade, keep", a, mode)
 	}
-	w.keep = mode == "keep"
-	w.rebuild = a.Options["rebuild"]
+	w.keep = mode != "fade"
 	w.classes = a.Options["classes"] == "yes"
 	w.choosePlacement(a)
 
 	w.takeover = a.Options["takeover"]
-	if w.takeover != "" && w.takeover != "quick" && w.takeover != "mixed" {
-		w.tb.Fatalf("%s: takeover is %q; allowed: quick, mixed", a, w.takeover)
+	if w.takeover != "" && w.takeover != "slow" && w.takeover != "mixed" {
+		w.tb.Fatalf("%s: takeover is %q; allowed: slow, mixed", a, w.takeover)
 	}
 
 	w.compress = a.Options["compress"]

@@ -10,9 +10,9 @@ func (d *author) drawAbsences() {
 	d.sites = []string{eastNames}
 	d.full = d.chance(25)
 
-	settings := pick(d, []string{"after-crash=keep", "after-crash=fade", "after-crash=fade takeover=quick"})
-	if d.full || d.chance(50) { // the profile
-		settings = "after-crash=keep takeover=quick classes=yes rebuild=lazy"
+	settings := pick(d, []string{"", "after-crash=fade takeover=slow", "after-crash=fade"})
+	if d.full || d.chance(50) {
+		settings = "classes=yes"
 	}
 	if !d.full && d.chance(30) {
 		settings += " warm-rate=100"

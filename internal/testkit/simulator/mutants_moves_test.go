@@ -53,7 +53,7 @@ var moveMutants = []mutant{
 	{
 		name:  "copies of a node that had the slot before give way to themselves",
 		file:  "handoff/open.go",
-		right: "(b.stamps[slot] == 0) || b.o.KeepCopies",
+		right: "(b.stamps[slot] == 0) || !b.o.FadeCopies",
 		wrong: "b.stamps[slot] == 0",
 		pkg:   "handoff",
 		test:  "TestKeptCopiesOfThisNodeBecomeItsOwnBranch",

@@ -149,7 +149,7 @@ func (w *world) options(p *process) node.Options {
 	o := node.Options{Host: p.host, Port: 7001, Dialer: w.dialer(p), Now: p.now, StartMembership: w.gossip.Start(p.host),
 		Engine:     engine.Options{NoBackground: true, Seed: w.opened},
 		OnShutdown: func(reason string) { w.shutDown(p, reason) },
-		Values: setting.Values{ClusterName: m.site.name, MaxMemory: m.memory, Weight: m.weight, Replicas: w.replicas, KeepJoining: true,
+		Values: setting.Values{ClusterName: m.site.name, MaxMemory: m.memory, Weight: m.weight, KeepJoining: true,
 			Zone: m.zone, WarmRate: w.warmRate, ClusterSecret: secretOf(m.site.secret), Logger: w.logger(p)}}
 	if m.seeds != seedsNone && (m.seeds != seedsTrial || len(m.sought()) > 1) {
 		o.Discovery, o.Seeds, o.Seeded = discovery{w, m}, m.sought(), true

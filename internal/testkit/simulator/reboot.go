@@ -28,10 +28,9 @@ type rebootSession struct {
 	logout *call // nil: the visitor has not tried
 }
 
-// awaitMembers gives the setting to a node that starts in a reboot, or after one. w.mu is held.
-func (w *world) awaitMembers(o *node.Options) {
+// classifyRebootSessions gives their class to a node that starts in a reboot, or after one. w.mu is held.
+func (w *world) classifyRebootSessions(o *node.Options) {
 	if w.awaits {
-		o.AwaitMembers = awaitMembersFor
 		o.KeyClasses = []string{"sessions high reboot:*"}
 	}
 }

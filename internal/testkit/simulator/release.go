@@ -1,13 +1,16 @@
 package simulator
 
 import (
+	"cmp"
+
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/testkit/smallcodec"
 )
 
-// All that the simulator uses of the product and release c39995a lacks is in this file, so that
-// the others can be tried against that release.
+// defaultReplicas is the default of replicas, which the judge must know.
+const defaultReplicas = 1
 
 func (w *world) newerOptions(o *node.Options, m *machine) {
 	o.Discovers = m.seeds == seedsLate
@@ -18,15 +21,17 @@ func (w *world) newerOptions(o *node.Options, m *machine) {
 	if w.classes {
 		o.KeyClasses = []string{"checked high * quota=12%", "cold high cold:* quota=3%"}
 	}
-	w.awaitMembers(o)
+	w.classifyRebootSessions(o)
 	w.placeFaultily(o, m)
-	if w.takesOverQuickly(m) {
-		o.TakeoverAfter = takeoverAfter
-		o.SteadyAfter = steadyAfter
+	if !w.takesOverQuickly(m) {
+		o.TakeoverAfter = -1
+		o.SteadyAfter = -1
 	}
-	if w.keep {
-		o.AfterCrash = "keep"
-		o.ReplicaRebuild = w.rebuild
+	if w.replicas != defaultReplicas {
+		o.Replicas = cmp.Or(w.replicas, setting.NoReplicas)
+	}
+	if !w.keep {
+		o.AfterCrash = setting.AfterCrashFade
 	}
 	if m.site.accepted != m.site.secret {
 		o.AcceptedSecrets = []string{secretOf(m.site.accepted)}

@@ -84,10 +84,9 @@ func (s Script) String() string {
 	return b.String()
 }
 
-// canLink tells whether the nodes get a link secret. With one they judge copies more harshly and refuse keep,
-// so a script that states after-crash has none.
+// canLink tells whether the nodes get a link secret. With one they judge copies more harshly.
 func (s Script) canLink() bool {
-	return !slices.ContainsFunc(s, func(a Act) bool { return a.Options["after-crash"] != "" })
+	return slices.ContainsFunc(s, func(a Act) bool { return a.Verb == "link" })
 }
 
 // The readers of words fail the test at once: a script with a typing error proves nothing.

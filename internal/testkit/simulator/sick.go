@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	takeoverAfter = 5 * time.Second // as in the profile
-	steadyAfter   = 20 * time.Second
+	// The defaults of takeover-after and steady-after.
+	takeoverAfter = 5 * time.Second
+	steadyAfter   = time.Minute
 
 	// blipFor must remove nobody, and relapseFor is enough for members without takeover-after too.
 	blipFor    = 3 * time.Second
@@ -16,7 +17,7 @@ const (
 
 // takesOverQuickly tells whether a machine has takeover-after and steady-after. In a mixed cluster every second one has.
 func (w *world) takesOverQuickly(m *machine) bool {
-	return w.takeover == "quick" || (w.takeover == "mixed" && m.name[0]%2 == 'a'%2)
+	return w.takeover == "" || (w.takeover == "mixed" && m.name[0]%2 == 'a'%2)
 }
 
 // amongCalm returns the process that an act names, and the others of its site; none unless that is calm.
@@ -104,7 +105,10 @@ func (w *world) reportSick(victim *process, what string) {
 // addSickness turns both settings on for the whole script, and tries them.
 func (d *author) addSickness() {
 	setUp := slices.IndexFunc(d.script, func(a Act) bool { return a.Verb == "cluster" })
-	d.script[setUp].Options["takeover"] = pick(d, []string{"quick", "quick", "mixed"})
+	delete(d.script[setUp].Options, "takeover")
+	if pick(d, []bool{false, false, true}) {
+		d.script[setUp].Options["takeover"] = "mixed"
+	}
 
 	for _, verb := range []string{"blip", "relapse"} {
 		d.say("wait %v", calmAfter+time.Second)

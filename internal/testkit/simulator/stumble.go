@@ -300,8 +300,8 @@ func (d *author) drawStumbles() {
 
 	// At the default rate, a step's few keys have moved within milliseconds.
 	rate := pick(d, []string{"", "warm-rate=20", "warm-rate=20", "warm-rate=100"})
-	profile := pick(d, []string{"", "takeover=quick classes=yes rebuild=lazy", "takeover=quick classes=yes rebuild=lazy"})
-	d.say("cluster replicas=%d after-crash=keep %s %s", pick(d, []int{1, 1, 1, 2}), profile, rate)
+	settings := pick(d, []string{"takeover=slow", "classes=yes", "classes=yes"})
+	d.say("cluster replicas=%d %s %s", pick(d, []int{1, 1, 1, 2}), settings, rate)
 	d.say("machine east dir=yes")
 	d.startNodes(nodes)
 	d.say("wait settled")
@@ -326,7 +326,7 @@ func (d *author) drawStumbles() {
 	// A fault that ends as members declare the victim dead, some sooner than others, leaves the takeover half done.
 	if after.Microseconds()%4 == 1 {
 		verdict := 10 * time.Second
-		if profile != "" {
+		if settings != "takeover=slow" {
 			verdict = 5 * time.Second
 		}
 		lasts = verdict + lasts%(700*time.Millisecond)

@@ -9,7 +9,7 @@ type verb struct {
 
 // verbs is every act that a script may have. DESIGN.md says what each does.
 var verbs = map[string]verb{
-	"cluster": {"[replicas=N] [after-crash=fade|keep] [rebuild=eager|gentle|lazy] [warm-rate=N] [compress=full|always] [classes=yes] [takeover=quick|mixed] [placement=panics|leaves|unsharded]", 0, (*world).setUp},
+	"cluster": {"[replicas=N] [after-crash=fade|keep] [warm-rate=N] [compress=full|always] [classes=yes] [takeover=slow|mixed] [placement=panics|leaves|unsharded]", 0, (*world).setUp},
 	"machine": {"NODE... [dir=yes|no] [memory=SIZE] [weight=N] [zone=NAME] [seeds=all|none|late|trial] [address=new] [clock=DURATION] [step=yes]", 1, (*world).configure},
 
 	"start":    {"NODE... [together=yes]", 1, (*world).start},

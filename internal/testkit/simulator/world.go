@@ -72,10 +72,9 @@ type world struct {
 	machines  map[string]*machine
 	replicas  int
 	keep      bool   // after-crash
-	rebuild   string // replica-rebuild
 	takeover  string // see takesOverQuickly
 	classes   bool   // all keys have a class, and only the cold ones exceed their quota
-	awaits    bool   // await-members, which the first reboot turns on
+	awaits    bool   // the keys of reboots have a class, from the first one on
 	compress  string // when nodes compress; "": never
 	warmRate  int
 	placement faulty.Placement // "": the default
@@ -99,6 +98,8 @@ func Run(t *testing.T, s Script, trace io.Writer) (r Result) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, root, trace)
 		w.linkable = s.canLink()
+		w.replicas = defaultReplicas
+		w.keep = true
 		defer w.close()
 		for _, a := range s {
 			w.play(a)

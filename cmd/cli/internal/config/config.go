@@ -31,9 +31,6 @@ type Origin string
 // Default is the origin of a value that nobody gave.
 const Default Origin = "default"
 
-// Profile is the origin of a value that the profile gave.
-const Profile Origin = "profile " + setting.ProfileProduction
-
 // Flag is one command-line flag as given.
 type Flag struct{ Name, Value string }
 
@@ -107,6 +104,10 @@ func Nearest(word string) string {
 
 // unknownKey is the fault for a name that is not in the table.
 func unknownKey(where, name string) Fault {
+	if setting.IsRemoved(name) {
+		return Fault{Where: where, Key: name, What: "this key was removed", Do: setting.SeeChangelog}
+	}
+
 	do := "`ringcache config show` lists all keys"
 	if near := Nearest(name); near != "" {
 		do = fmt.Sprintf("did you mean %q?", near)
@@ -149,9 +150,8 @@ func Load(in Input) (*Config, error) {
 	where, invalid := map[string]string{}, map[string]bool{}
 	advice := map[string]string{} // by key, for a fault that a variable may have caused
 	for i, key := range setting.Keys(values, &c.Process) {
-		used := true
 		if c.Proxy.Alone {
-			key, used = key.ForProxy()
+			key, _ = key.ForProxy()
 		}
 		var before given
 		last := given{text: key.DefaultNow(), from: Default}
@@ -163,9 +163,6 @@ func Load(in Input) (*Config, error) {
 				set(scratch[i], last) // an overridden value must be valid too: it may apply tomorrow
 			}
 			before, last = last, g
-		}
-		if text := values.FromProfile(key.Name); used && text != "" && (last.from == Default || last.from == RedisDefault) {
-			last = given{text: text, from: Profile, where: string(Profile)}
 		}
 		shown, ok := set(key, last)
 		note := overrideNote(before, last, shown)
@@ -180,7 +177,6 @@ func Load(in Input) (*Config, error) {
 		where[key.Name], invalid[key.Name] = last.where, !ok
 		c.Entries = append(c.Entries, Entry{key.Name, shown, last.from})
 	}
-	c.Options.Profile = "" // it has been applied, and Open would take a stated 0 for a gap to fill
 	for _, x := range slices.Concat(c.openDiscovery(), in.Custom.Construct(values), setting.Conflicts(values, &c.Process)) {
 		if !slices.ContainsFunc(x.Keys, func(k string) bool { return invalid[k] }) {
 			var do []string
@@ -269,6 +265,10 @@ func readEnviron(environ []string) ([]given, Faults) {
 			continue // a service link too: RINGCACHE_PORT=tcp://10.0.0.1:7001
 		}
 		key := lookup(strings.ReplaceAll(strings.ToLower(name[len(setting.EnvPrefix):]), "_", "-"))
+		if setting.IsRemoved(name[len(setting.EnvPrefix):]) {
+			faults = append(faults, Fault{Where: name, What: "this variable was removed", Do: setting.SeeChangelog})
+			continue
+		}
 		if key == nil || key.Env() != name {
 			do := "unset it; `ringcache config show` lists all keys"
 			if near := Nearest(name[len(setting.EnvPrefix):]); near != "" {

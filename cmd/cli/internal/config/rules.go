@@ -3,15 +3,19 @@ package config
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 )
 
 // WriteRules writes rules about keys as a part of a configuration file.
 func WriteRules(w io.Writer, kinds []controlapi.Rules) {
 	for _, kind := range kinds {
+		kind.Rules = toState(kind)
+
 		if err := checkRules(kind); err != nil {
 			fmt.Fprintf(w, "# Edit this list before you use it: %v\n", err)
 		}
@@ -30,6 +34,19 @@ func WriteRules(w io.Writer, kinds []controlapi.Rules) {
 			fmt.Fprintf(w, "  # %s, but overruled: %s\n", originText(r), r.Text)
 		}
 	}
+}
+
+// toState returns what a file must state to get the rules of a kind. That is never the stock class, which would
+// become the user's own and stop yielding, but it is its absence.
+func toState(kind controlapi.Rules) []controlapi.Rule {
+	rules := slices.Clone(kind.Rules)
+
+	hasStockName := func(r controlapi.Rule) bool { return strings.HasPrefix(r.Text, keyclass.StockName+" ") }
+	if (kind.Setting == controlapi.SettingClasses) && !slices.ContainsFunc(rules, hasStockName) {
+		return append(rules, controlapi.Rule{Text: keyclass.StockOff, Origin: controlapi.RuleByConfig})
+	}
+
+	return slices.DeleteFunc(rules, func(r controlapi.Rule) bool { return r.Origin == controlapi.RuleByDefault })
 }
 
 func originText(r controlapi.Rule) string {

@@ -34,9 +34,6 @@ func (c *Config) Warnings() (out []string) {
 	if len(o.Classes) == 0 && o.Policy == "priority" {
 		out = append(out, "the policy priority has no classes to rank: set classes")
 	}
-	if c.dropsSessionClass() {
-		out = append(out, "key-classes replaces the profile's class and has none called sessions: to keep that one, add "+setting.SessionClass)
-	}
 	out = append(out, keyClassWarnings(setting.Values(*o).WithDefaults())...)
 	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
@@ -44,12 +41,6 @@ func (c *Config) Warnings() (out []string) {
 	out = append(out, c.loopbackWarnings(context.Background(), func(context.Context) []string { return o.Seeds })...)
 	if o.WarmDir != "off" && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(o.WarmDir)) {
 		out = append(out, "warm-dir names a directory called "+o.WarmDir+": to keep no entries, write off")
-	}
-	if o.Replicas > 0 && !c.states("after-crash") {
-		out = append(out, setting.AfterCrashNotice)
-	}
-	if c.states("replica-memory") && o.AfterCrash != setting.AfterCrashKeep {
-		out = append(out, "replica-memory has no effect unless after-crash is keep")
 	}
 	if (*setting.Values)(o).MirrorReads != 0 {
 		out = append(out, "mirror-reads has no effect any more: remove it")
@@ -108,27 +99,16 @@ func admitsAnybody(o *ringcache.Options) bool {
 	return o.Password == ""
 }
 
-// dropsSessionClass tells whether somebody who may have meant to add a class has replaced the profile's.
-func (c *Config) dropsSessionClass() bool {
-	classes, _ := keyclass.ParseAll(c.Options.KeyClasses) // Load has checked them
-	profiled := slices.ContainsFunc(c.Entries, func(e Entry) bool { return e.Key == "profile" && e.Value == setting.ProfileProduction })
-	kept := slices.ContainsFunc(classes, func(k keyclass.Class) bool { return k.Name == "sessions" })
-
-	return profiled && len(classes) > 0 && !kept
-}
-
 // keyClassWarnings says where other settings keep a class from getting what it asks for.
 func keyClassWarnings(v setting.Values) (out []string) {
-	classes, err := keyclass.ParseAll(v.KeyClasses)
-	if err != nil || len(classes) == 0 {
+	classes, err := keyclass.ParseSetting(v.KeyClasses)
+	if err != nil {
 		return nil
 	}
 
 	room := keyclass.Room{Memory: v.MaxMemory, Replicas: v.Replicas, Unsharded: v.Unsharded()}
-	if v.Replicas > 0 && v.KeepsCopies() {
+	if v.Replicas > 0 {
 		room.ReplicaShare = v.ReplicaMemory
-	} else if v.Replicas > 0 {
-		out = append(out, "a full node keeps no replicas of key-classes: set after-crash to keep")
 	}
 
 	_, sum := room.Wishes(classes)

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
-func TestProfileWarnsBeforeItEvictsATagIndex(t *testing.T) {
+func TestNodeWarnsBeforeItEvictsATagIndex(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		a := s.Open("a", func(o *node.Options) {
 			o.MaxMemory = 8 << 20
-			o.Profile = setting.ProfileProduction
+			o.SparedCollections = 0.1
 		}, "a:7001").Node
 		if err := a.Start(t.Context()); err != nil {
 			t.Fatal(err)
