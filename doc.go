@@ -10,7 +10,7 @@
 //		Password:      password, // for Redis clients and the command line
 //		MaxMemory:     1 << 30,
 //	})
-//	defer node.Drain(ctx) // hands the keys to the others
+//	defer node.Close() // hands the keys to the others
 //
 // With zero Options, the cache belongs to this process alone. There are three ways to use a node:
 //

@@ -161,7 +161,7 @@ type Options struct {
 	JoinTime time.Duration
 	// DrainTimeout limits how long Drain hands over slots and entries. By default it
 	// allows an hour, but gives up after a minute without progress. What is left
-	// behind is logged.
+	// behind is logged. If set, it also replaces the shorter limit of Close.
 	DrainTimeout time.Duration
 	// Zone is the node's availability zone, at most 32 bytes.
 	Zone string

@@ -86,9 +86,11 @@ func (r *Node) Done() <-chan struct{} { return r.instance.Done() }
 // alone saves its entries for the next start, see Options.WarmDir.
 func (r *Node) Drain(ctx context.Context) error { return r.instance.Drain(ctx) }
 
-// Close stops the node at once, without telling the other members. With Options.WarmDir
-// it saves the entries for the next start. It waits for all goroutines of the node and
-// may be called more than once. Groups first get up to 5 s for invalidations that have failed or are
+// Close is Drain with a limit of 20 s, or of Options.DrainTimeout and SessionTimeout together if that
+// option is set. The hot keys go first, and what is left behind is logged. Saving to Options.WarmDir
+// comes on top of the limit. Close waits for all goroutines of the node and may be called more than once.
+//
+// Groups get up to 5 s for invalidations that have failed or are
 // delayed. If that was not enough, the error matches ErrDeleteLost for a group that has MaxStale or
 // InvalidateAgain or was ever flushed; other groups log the loss.
-func (r *Node) Close() error { return r.instance.Close() }
+func (r *Node) Close() error { return r.instance.Leave() }

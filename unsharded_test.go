@@ -71,7 +71,7 @@ func TestEmbeddedUnshardedNodesShareTheirKeysThroughAFailover(t *testing.T) {
 	wantAll("the SDK at the replica", sdk.MGet)
 
 	awaitNil(t, "the replica to catch up", func() error { return hasInfo(primary, "ringcache_replica_lag_keys:0") })
-	if err := primary.Close(); err != nil {
+	if err := primary.instance.Close(); err != nil {
 		t.Fatal(err)
 	}
 	awaitNil(t, "a takeover", func() error { return hasInfo(replica, "role:master") })

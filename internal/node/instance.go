@@ -19,6 +19,9 @@ import (
 // SessionTimeout is how long Drain lets sessions finish once the slots are handed over.
 const SessionTimeout = 10 * time.Second
 
+// CloseTimeout limits Leave, unless the user has set a time for drains.
+const CloseTimeout = 20 * time.Second
+
 // shutdownSessions is SessionTimeout after the command SHUTDOWN, or after another
 // process took over the node's ID.
 const shutdownSessions = 5 * time.Second
@@ -84,6 +87,25 @@ func (r *Instance) Done() <-chan struct{} { return r.done }
 // Drain leaves the cluster gracefully, and closes the instance.
 func (r *Instance) Drain(ctx context.Context) error { return r.drain(ctx, SessionTimeout) }
 
+// Leave is Drain for a caller who gives no limit. It may be called more than once, and after Close.
+func (r *Instance) Leave() error {
+	select {
+	case <-r.done:
+		return r.Close()
+	default:
+	}
+
+	limit := CloseTimeout
+	if r.n.o.DrainTimeout != 0 {
+		limit = r.n.o.DrainTimeout + SessionTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+
+	return r.Drain(ctx)
+}
+
 // shutDown follows the command SHUTDOWN. It drains, because the reply of the session that asked, and those before it,
 // must still be flushed.
 func (r *Instance) shutDown(drainLimit time.Duration) {
@@ -122,7 +144,7 @@ func (r *Instance) drain(ctx context.Context, sessions time.Duration) error {
 	return errors.Join(err, r.Close())
 }
 
-// Close stops the instance at once. It may be called more than once.
+// Close stops the instance at once, without telling the other members. It may be called more than once.
 func (r *Instance) Close() error {
 	r.closing.Do(func() {
 		r.joining.end()
