@@ -38,6 +38,7 @@ COPY deploy/image/ringcache.yaml /etc/ringcache/ringcache.yaml
 COPY LICENSE /licenses/LICENSE
 ENV PATH=/
 USER 65532:65532
+WORKDIR /data
 EXPOSE 6379/tcp 7001/tcp 17001/tcp 17001/udp
 HEALTHCHECK --interval=10s --timeout=5s --start-period=1m0s CMD ["/ringcache","health"]
 ENTRYPOINT ["/ringcache"]

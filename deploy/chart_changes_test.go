@@ -12,6 +12,10 @@ func tryUpgrade(r *release) {
 	v := r.visit("ringcache")
 	v.fill(20)
 
+	if _, err := r.try("helm upgrade ringcache dist/ringcache-*.tgz %s", withVolumes); (err == nil) || !strings.Contains(err.Error(), "persistence.enabled=false") {
+		r.t.Errorf("want the upgrade of a release without volumes to fail, and to say what to set; got %v", err)
+	}
+
 	const values = withoutVolumes + small + " --set existingSecret=ringcache"
 	for _, chart := range []string{"the last release", "this chart"} {
 		r.helm(values + " --set config.maxvalue=8mb")
@@ -34,9 +38,6 @@ func tryUpgrade(r *release) {
 		}
 	}
 
-	if _, err := r.try("helm upgrade ringcache dist/ringcache-*.tgz --reuse-values %s", withVolumes); err == nil {
-		r.t.Error("the guide says that Kubernetes refuses to add claims, but it has not")
-	}
 	r.paste("for pod in")
 	r.rolledOut(3)
 	v.expect("adding volumes", closedConnections)
@@ -82,7 +83,7 @@ func tryPassword(r *release) {
 func tryTLS(r *release) {
 	r.run("kubectl create secret generic ringcache --from-literal=secret=sixteen-bytes-or-more --from-literal=password=given")
 	r.run("kubectl create secret generic certs --from-file %s", certificate(r.t))
-	r.helm(small + " --wait --set replicaCount=2,existingSecret=ringcache,tlsSecret=certs,config.replicas=1")
+	r.helm(small + " --wait --set replicaCount=2,existingSecret=ringcache,tlsSecret=certs,persistence.enabled=false")
 	r.run("helm test ringcache")
 
 	const client = "kubectl exec -i ringcache-0 -- /ringcache redis-cli -e -c -p 7001 -a given --tls --cacert /tls/ca.crt --cert /tls/tls.crt --key /tls/tls.key"

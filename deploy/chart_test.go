@@ -34,12 +34,12 @@ func TestChartValues(t *testing.T) {
 		"linkSecret=l":                      "needs tlsSecret",
 		"linkSecret=l,tlsSecret=t":          `{name: "l", key: secret}`,
 
-		"persistence.enabled=true,persistence.size=9Gi":         `storage: "9Gi"`,
-		"persistence.enabled=true,config.data-dir=/keys":        `mountPath: "/keys"`,
-		"persistence.enabled=true,podSecurityContext.fsGroup=7": "fsGroup: 7\n",
-		"persistence.enabled=true,persistence.setGroup=false":   "securityContext:\n        runAsNonRoot",
-		"persistence=null":                                       "kind: StatefulSet", // as after --reuse-values
-		"extraEnv[0].name=RINGCACHE_USERS":                       "key: password}}\n            # These",
+		"persistence.size=9Gi":                                   `storage: "9Gi"`,
+		"config.data-dir=/keys":                                  `mountPath: "/keys"`,
+		"podSecurityContext.fsGroup=7":                           "fsGroup: 7\n",
+		"persistence.setGroup=false":                             "securityContext:\n        runAsNonRoot",
+		"config.data-dir=off":                                    "set persistence.enabled=false",
+		"extraEnv[0].name=RINGCACHE_USERS":                       "key: password}}\n            - name: RINGCACHE_EXPECTED_MEMBERS",
 		"config.proxy-addr=:6379,config.memcached-addr=:11211":   "[{port: 7001}, {port: 11211}, {port: 6379}]",
 		"networkPolicy.twins[0].ipBlock.cidr=10.8.0.0/16":        "cidr: 10.8.0.0/16",
 		"monitoring.podMonitor=true,monitoring.labels.release=p": "\n    release: p\n",
@@ -47,33 +47,6 @@ func TestChartValues(t *testing.T) {
 		if out, _ := shell("helm template x helm --set %s 2>&1", set); !strings.Contains(out, want) {
 			t.Errorf("%s: want %q in\n%s", set, want, out)
 		}
-	}
-}
-
-// Kubernetes would refuse the upgrade of every release that has none.
-func TestChartHasVolumesOnlyWithTheirFile(t *testing.T) {
-	needs(t, "helm")
-
-	for flags, want := range map[string]bool{"": false, withoutVolumes: false, withVolumes: true} {
-		manifests := sh(t, "cd ..; helm template x deploy/helm %s", flags)
-
-		for _, text := range []string{"volumeClaimTemplates", "RINGCACHE_DATA_DIR", "await-members", "fsGroup"} {
-			if strings.Contains(manifests, text) != want {
-				t.Errorf("%q: want %s in the manifests: %v", flags, text, want)
-			}
-		}
-	}
-}
-
-func TestChartGivesEarlierPodsOnlySettingsThatTheyKnow(t *testing.T) {
-	needs(t, "helm")
-
-	const render = "helm template x helm --set config.max-value=8mb,config.maxvalue=9mb -s templates/%s.yaml"
-	if shared := sh(t, render, "configmap"); !strings.Contains(shared, "max-value: 8mb") || strings.Contains(shared, "9mb") {
-		t.Errorf("want only the known setting in\n%s", shared)
-	}
-	if pod := sh(t, render, "statefulset"); !strings.Contains(pod, "maxvalue: 9mb") {
-		t.Errorf("want the node to get the unknown setting, and refuse it:\n%s", pod)
 	}
 }
 

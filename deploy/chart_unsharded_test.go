@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-const unshardedValues = withoutVolumes + " -f deploy/production/helm-unsharded.yaml"
+const unshardedValues = withoutVolumes + " --set config.placement=unsharded,config.replicas=2"
 
-func TestChartIsUnshardedWithItsFile(t *testing.T) {
+func TestChartCanBeUnsharded(t *testing.T) {
 	needs(t, "helm")
 
 	pod := sh(t, "cd ..; helm template x deploy/helm %s -s templates/statefulset.yaml", unshardedValues)
-	for _, setting := range []string{"placement: unsharded", "replicas: 2\n", "profile: production", "proxy-addr: :6379"} {
+	for _, setting := range []string{"placement: unsharded", "replicas: 2\n", "proxy-addr: :6379"} {
 		if !strings.Contains(pod, setting) {
 			t.Errorf("want %q in\n%s", setting, pod)
 		}

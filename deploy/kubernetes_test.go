@@ -19,8 +19,8 @@ var work = flag.String("kubernetes", "", "the folder in which kubernetes/cluster
 const (
 	guide = "../docs/start/containers.md"
 
-	withoutVolumes = "-f deploy/production/helm-values.yaml"
-	withVolumes    = withoutVolumes + " -f deploy/production/helm-volumes.yaml"
+	withVolumes    = "-f deploy/production/helm-values.yaml"
+	withoutVolumes = withVolumes + " --set persistence.enabled=false"
 
 	// small makes pods that are quickly filled and replaced.
 	small = " --set resources.limits.memory=192Mi,resources.requests.cpu=100m,rolloutPauseSeconds=2"
@@ -87,7 +87,7 @@ func (r *release) paste(piece string, pairs ...string) {
 func (r *release) install(flags string) {
 	r.t.Helper()
 
-	r.paste("helm install", "image=registry.example.com/", "image=", "skopeo", ":", "helm-volumes.yaml", "helm-volumes.yaml "+flags)
+	r.paste("helm install", "image=registry.example.com/", "image=", "skopeo", ":", "helm-values.yaml", "helm-values.yaml "+flags)
 }
 
 // helm installs or upgrades the release.

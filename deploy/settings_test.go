@@ -89,21 +89,6 @@ func TestChartRendersEveryValueOfTheManual(t *testing.T) {
 	t.Logf("%d keys in %d rounds", len(keys), rounds)
 }
 
-// An upgrade adopts the chart's defaults, so they must not turn the profile on.
-func TestChartHasTheProfileOnlyIfAsked(t *testing.T) {
-	needs(t, "helm")
-
-	for values, want := range map[string]string{
-		"  zone: a\n":                            "",
-		"  zone: a\nprofile: production\n":       "production",
-		"  profile: none\nprofile: production\n": "none",
-	} {
-		if got := rendered(t, values)["profile"]; got != want {
-			t.Errorf("%q gives the profile %q, want %q", values, got, want)
-		}
-	}
-}
-
 func TestChartStatesItsMembersAndScalingRestartsNoPod(t *testing.T) {
 	needs(t, "helm")
 
@@ -120,7 +105,6 @@ func TestChartStatesItsMembersAndScalingRestartsNoPod(t *testing.T) {
 
 	for set, want := range map[string]bool{
 		"replicaCount=3":            true,
-		"expectMembers=null":        true, // as after --reuse-values
 		"expectMembers=false":       false,
 		"config.expected-members=2": false,
 	} {

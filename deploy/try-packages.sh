@@ -113,10 +113,10 @@ umoci raw unpack --image "$work/oci:$version" "$root"
 [ "$(stat -c %u "$root/data")" = 65532 ]
 chown 0 "$root/data" # bubblewrap maps the image's user to the caller
 mkdir "$root"/{dev,proc}
-container() { contained 65532 /data --setenv RINGCACHE_CONFIG /etc/ringcache/ringcache.yaml "$@"; }
+container() { contained 65532 /data --chdir /data --setenv RINGCACHE_CONFIG /etc/ringcache/ringcache.yaml "$@"; }
 (container /ringcache serve 2>&1 || true) | has RINGCACHE_CLUSTER_SECRET
 serves_twice container --setenv RINGCACHE_CLUSTER_SECRET 'sixteen bytes or more' \
-    /ringcache serve --advertise 127.0.0.1 --data-dir /data --admin :8500
+    /ringcache serve --advertise 127.0.0.1 --admin :8500
 echo "ok  image: both formats, asks for its secret, serves from a read-only root"
 
 skopeo copy -q "oci-archive:$name.redis-image.tar" "oci:$work/oci:redis"

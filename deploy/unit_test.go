@@ -179,7 +179,7 @@ func TestInstalledSettingsStayAsReleased(t *testing.T) {
 		"proxy.env":      "79ea19d9f0ad6586",
 	} {
 		if got := fmt.Sprintf("%.8x", sha256.Sum256([]byte(read(t, "linux/"+file)))); got != want {
-			t.Errorf("linux/%s has changed; put new advice into production/", file)
+			t.Errorf("linux/%s has changed; put new advice into the manual", file)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package deploy
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -48,7 +47,7 @@ func rollOutUnshardedHosts(t *testing.T, binary string, nodes int) {
 	seeds := strings.Join(addrs, ",")
 
 	dir := t.TempDir()
-	file := regexp.MustCompile(`(?m)^#(placement|replicas):`).ReplaceAllString(read(t, "production/ringcache.yaml"), "$1:")
+	file := read(t, "production/ringcache.yaml") + "placement: unsharded\nreplicas: 2\n"
 	check(t, save(dir+"/ringcache.yaml", file))
 
 	var processes proc.Group

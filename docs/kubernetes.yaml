@@ -70,7 +70,7 @@ spec:
       containers:
         - name: ringcache
           image: RINGCACHE_IMAGE
-          args: [serve, --profile=production, --max-value=4mb] # as in deploy/production
+          args: [serve, --max-value=4mb, --data-dir=off] # as in deploy/production, but without a volume
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -46,7 +46,7 @@ func parseRecipe(t *testing.T, text string, into any) {
 	}
 }
 
-// settingsOf returns what a command line sets, itself or by the profile.
+// settingsOf returns what a command line sets.
 func settingsOf(t *testing.T, environ []string, argv ...string) map[string]string {
 	t.Helper()
 
@@ -75,7 +75,7 @@ func wantProduction(t *testing.T, recipe, command string, got map[string]string,
 
 	file := map[string]string{"serve": nodeFile, "proxy": proxyFile}[command]
 	want := settingsOf(t, secretsOfARecipe, "ringcache", command, "--config", repository+file)
-	if (want["admin"] == "") || ((command == "serve") && (want["profile"] != "production")) {
+	if want["admin"] == "" {
 		t.Fatalf("%s has only %v", file, want)
 	}
 
@@ -117,7 +117,7 @@ func TestRecipesOfTheManualDifferedFromEachOther(t *testing.T) {
 		"docs/start/install.md":       {"ringcache.yaml", "proxy.yaml"},
 		"docs/start/quickstart.md":    {"ringcache.yaml"},
 		"docs/start/quickstart.zh.md": {"ringcache.yaml"},
-		"docs/start/containers.md":    {"helm-values.yaml", "helm-volumes.yaml"},
+		"docs/start/containers.md":    {"helm-values.yaml"},
 	} {
 		for _, file := range files {
 			contains(t, readRecipe(t, page), "/production/"+file)
@@ -125,29 +125,26 @@ func TestRecipesOfTheManualDifferedFromEachOther(t *testing.T) {
 	}
 }
 
-func TestSuggestionsInTheProductionFilesAreValid(t *testing.T) {
+func TestProductionFilesHoldOnlyAddressesSizesFoldersAndTLS(t *testing.T) {
+	allowed := regexp.MustCompile(`^(addr|admin|seeds|upstream|max-memory|max-value|data-dir|(upstream-)?tls-.*|password|cluster-secret)$`)
+
 	for command, file := range map[string]string{"serve": nodeFile, "proxy": proxyFile} {
 		path := filepath.Join(t.TempDir(), "all.yaml")
 		writeFile(t, path, regexp.MustCompile(`(?m)^#([a-z])`).ReplaceAllString(readRecipe(t, file), "$1"))
-		settingsOf(t, secretsOfARecipe, "ringcache", command, "--config", path)
+
+		for key := range settingsOf(t, secretsOfARecipe, "ringcache", command, "--config", path) {
+			if !allowed.MatchString(key) {
+				t.Errorf("%s sets or suggests %s; want the default to be right for production instead", file, key)
+			}
+		}
 	}
 }
 
 func TestKubernetesRecipesHaveTheProductionSettings(t *testing.T) {
-	var values struct {
-		Profile string
-		Config  map[string]string
-	}
+	var values struct{ Config map[string]string }
 	parseRecipe(t, readRecipe(t, "deploy/production/helm-values.yaml"), &values)
 
-	var volumes struct{ Config map[string]string }
-	parseRecipe(t, readRecipe(t, "deploy/production/helm-volumes.yaml"), &volumes)
-	if values.Config["await-members"] != "" {
-		t.Error("await-members does nothing for pods without volumes, so it belongs into helm-volumes.yaml")
-	}
-	maps.Copy(values.Config, volumes.Config)
-
-	chart := []string{"serve", "--profile", values.Profile}
+	chart := []string{"serve"}
 	for key, value := range values.Config {
 		chart = append(chart, "--"+key+"="+value)
 	}
@@ -161,7 +158,7 @@ func TestKubernetesRecipesHaveTheProductionSettings(t *testing.T) {
 		return settingsOf(t, secretsOfARecipe, append([]string{"ringcache"}, argv...)...)
 	}
 	wantProduction(t, "the chart", "serve", settings(chart), placeKeys...)
-	wantProduction(t, "the manifest", "serve", settings(args), append([]string{"await-members"}, placeKeys...)...) // it has no volumes
+	wantProduction(t, "the manifest", "serve", settings(args), placeKeys...)
 	if values.Config["proxy-addr"] != ":6379" || !strings.Contains(manifest, "  - {name: RINGCACHE_PROXY_ADDR") {
 		t.Error("a recipe has no address for clients without cluster support")
 	}

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"maps"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -12,14 +10,8 @@ func TestUnshardedRecipesHaveTheSameSettings(t *testing.T) {
 	want := map[string]string{"placement": "unsharded", "replicas": "2"}
 	recipes := map[string]map[string]string{}
 
-	path := filepath.Join(t.TempDir(), "ringcache.yaml")
-	writeFile(t, path, regexp.MustCompile(`(?m)^#(placement|replicas):`).ReplaceAllString(readRecipe(t, nodeFile), "$1:"))
-	host := settingsOf(t, secretsOfARecipe, "ringcache", "serve", "--config", path)
-	recipes["a host"] = map[string]string{"placement": host["placement"], "replicas": host["replicas"]}
-
-	var values struct{ Config map[string]string }
-	parseRecipe(t, readRecipe(t, "deploy/production/helm-unsharded.yaml"), &values)
-	recipes["the chart"] = values.Config
+	guide := readRecipe(t, "docs/start/replace-sentinel.md")
+	contains(t, guide, "--set config.placement=unsharded,config.replicas=2", "placement: unsharded\nreplicas: 2")
 
 	additions := composeServices(t, "unsharded.yaml")
 	for name, service := range composeServices(t, "cluster.yaml") {

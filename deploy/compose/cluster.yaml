@@ -18,9 +18,7 @@ x-node: &node
   build: ../..
   environment:
     # The settings of ../production/ringcache.yaml, which explains them.
-    RINGCACHE_PROFILE: production
     RINGCACHE_MAX_VALUE: 4mb
-    RINGCACHE_AWAIT_MEMBERS: 20s
     RINGCACHE_ADMIN: 127.0.0.1:8500 # console.yaml opens the console; Prometheus needs 0.0.0.0:8500
     # Where and how the nodes run.
     RINGCACHE_ADDR: ":7001"

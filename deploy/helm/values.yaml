@@ -1,12 +1,10 @@
-# production gives replicas, and sessions that are not evicted. Keys in config win over it. Install a new
-# cluster with deploy/production/helm-values.yaml, which sets it, and helm-volumes.yaml: see docs/start/containers.md.
-profile: ""
+# docs/start/containers.md says how to install the chart.
 
 # The number of nodes.
 replicaCount: 3
 
 # Tells the nodes replicaCount, so that they warn of a pod that stays Pending. Turn it off if something else
-# scales the StatefulSet, or for an image that does not know the setting expected-members.
+# scales the StatefulSet.
 expectMembers: true
 
 image:
@@ -39,7 +37,6 @@ tlsSecret: ""
 # A Secret with the key "secret", the same in all linked clusters. It allows cluster links, which
 # also need tlsSecret and networkPolicy.twins. Without persistence, give the twin a DNS name
 # that leads to the pods: after all have restarted, it gives them their link back.
-# With the profile, set config.after-crash to fade, or the pods do not start.
 linkSecret: ""
 
 # max-memory is 60% of the limit unless config sets it.
@@ -47,11 +44,11 @@ resources:
   requests: {cpu: 500m}
   limits: {memory: 2Gi}
 
-# A volume for each pod, as its data-dir. Without, a rollout of a full cache loses about a third of the keys,
-# and a stop of all pods loses all. No plain upgrade can change enabled, size or storageClass: see
-# docs/start/containers.md. The claims stay after a scale-in and an uninstall.
+# A volume for each pod, as its data-dir; it needs a storage class. Without, a rollout of a full cache loses
+# about a third of the keys, and a stop of all pods loses all. No plain upgrade can change enabled, size or
+# storageClass: see docs/start/containers.md. The claims stay after a scale-in and an uninstall.
 persistence:
-  enabled: false
+  enabled: true
   size: 2Gi # the memory limit is enough
   storageClass: "" # the cluster's default if empty
   setGroup: true # gives the pods the fsGroup 65532; turn it off where the platform assigns one, as OpenShift does

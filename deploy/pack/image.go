@@ -53,6 +53,7 @@ func (r *release) image(b binary) image {
 	return r.imageOf(b, r.version, imageFiles(b), object{
 		"User":         fmt.Sprintf("%d:%[1]d", imageUser),
 		"Env":          []string{"PATH=/", "RINGCACHE_CONFIG=/etc/ringcache/ringcache.yaml"},
+		"WorkingDir":   "/data", // the only place where the node can save its keys
 		"Entrypoint":   []string{"/ringcache"},
 		"Cmd":          []string{"serve"},
 		"ExposedPorts": map[string]struct{}{"6379/tcp": {}, "7001/tcp": {}, "17001/tcp": {}, "17001/udp": {}},

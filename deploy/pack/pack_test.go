@@ -50,7 +50,7 @@ func TestDockerfileMakesTheSameImage(t *testing.T) {
 	r := sample(t)
 	var img struct {
 		Config struct {
-			User                 string
+			User, WorkingDir     string
 			Env, Entrypoint, Cmd []string
 			ExposedPorts         object
 			Healthcheck          struct {
@@ -61,7 +61,7 @@ func TestDockerfileMakesTheSameImage(t *testing.T) {
 	}
 	check(json.Unmarshal(r.image(r.binaries[0]).config, &img))
 	c := img.Config
-	want := []string{"USER " + c.User, "ENV " + c.Env[0], "ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd))}
+	want := []string{"USER " + c.User, "WORKDIR " + c.WorkingDir, "ENV " + c.Env[0], "ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd))}
 	for port := range c.ExposedPorts {
 		want = append(want, " "+port)
 	}

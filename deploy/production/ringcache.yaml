@@ -6,16 +6,6 @@ addr: 10.0.0.1:7001
 # About three nodes. A node that is added later need not be among them.
 seeds: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
 
-# Replicas, quick failover, and the protection of sessions under their stock names.
-profile: production
-# Other sessions need a class, which replaces the profile's. This is Laravel's: see docs/develop/frameworks.md.
-#key-classes: sessions high db2:""*
-
-# In place of Redis with Sentinel: one node has all keys, and one or two others hold its replicas. For a new cluster;
-# see docs/start/replace-sentinel.md.
-#placement: unsharded
-#replicas: 2
-
 # A size such as 4gb, or a share of the machine's memory.
 max-memory: 60%
 # Whole pages often exceed the default of 256kb.
@@ -23,8 +13,6 @@ max-value: 4mb
 
 # The node's ID, and the entries that it keeps across a planned restart.
 data-dir: /var/lib/ringcache
-# After a stop of all nodes, a session that may be at one which is not back gets an error instead of a miss, for so long.
-await-members: 20s
 # The console, /metrics and /readyz, for this machine only. Prometheus on another one needs 0.0.0.0:8500.
 admin: 127.0.0.1:8500
 

@@ -35,11 +35,9 @@ labels:
 {{- define "ringcache.config" -}}
 {{- $name := include "ringcache.name" . -}}
 {{- $config := dict "addr" ":7001" "admin" "0.0.0.0:8500"
+      "data-dir" (ternary "/data" "off" .Values.persistence.enabled)
       "cluster-name" (print $name "." .Release.Namespace)
       "discovery" (printf "dns:%s-headless.%s.svc.%s.:7001" $name .Release.Namespace .Values.clusterDomain) -}}
-{{- with .Values.profile -}}
-  {{- $_ := set $config "profile" . -}}
-{{- end -}}
 {{- if .Values.tlsSecret -}}
   {{- $config = merge $config (dict "tls-cert" "/tls/tls.crt" "tls-key" "/tls/tls.key" "tls-ca" "/tls/ca.crt") -}}
 {{- end -}}
@@ -64,6 +62,16 @@ labels:
   {{- $_ := unset $config "discovery" -}}
 {{- end -}}
 {{- toYaml $config -}}
+{{- end }}
+
+{{/* Kubernetes refuses to add or remove the claims of a StatefulSet, but only after Helm has changed other objects. */}}
+{{- define "ringcache.checkVolumes" -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ringcache.name" .) -}}
+{{- $has := dig "spec" "volumeClaimTemplates" list $live | empty | not -}}
+{{- if and $live (ne $has .Values.persistence.enabled) -}}
+  {{- fail (printf "this release has %s, and no upgrade can change that: set persistence.enabled=%t, or follow \"Volumes\" in docs/start/containers.md to %s them"
+        (ternary "volumes" "no volumes" $has) $has (ternary "remove" "add" $has)) -}}
+{{- end -}}
 {{- end }}
 
 {{/* The longest drain in seconds, and time to close connections. */}}

@@ -1,6 +1,9 @@
-{{- /* After --reuse-values, a value that an earlier chart lacked is missing. */}}
-{{- $volume := .Values.persistence | default dict }}
-{{- $config := .Values.config | default dict -}}
+{{- include "ringcache.checkVolumes" . }}
+{{- $volume := .Values.persistence }}
+{{- $config := include "ringcache.config" . | fromYaml }}
+{{- if and $volume.enabled (eq (get $config "data-dir") "off") }}
+{{- fail "config.data-dir is off, so the volumes would stay empty: set persistence.enabled=false instead" }}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -28,7 +31,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- $security := deepCopy (.Values.podSecurityContext | default dict) }}
-      {{- if and $volume.enabled (ne (toString $volume.setGroup) "false") }}
+      {{- if and $volume.enabled $volume.setGroup }}
       {{- $security = merge $security (dict "fsGroup" 65532 "fsGroupChangePolicy" "OnRootMismatch") }}
       {{- end }}
       securityContext:
@@ -82,11 +85,7 @@ spec:
             - name: RINGCACHE_USERS
               valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: users, optional: true}}
             {{- end }}
-            {{- if and $volume.enabled (not (get $config "data-dir")) }}
-            - name: RINGCACHE_DATA_DIR
-              value: /data
-            {{- end }}
-            {{- if and (ne (toString .Values.expectMembers) "false") (kindIs "invalid" (index $config "expected-members")) }}
+            {{- if and .Values.expectMembers (not (hasKey $config "expected-members")) }}
             - name: RINGCACHE_EXPECTED_MEMBERS
               value: file:/etc/ringcache/members
             {{- end }}
@@ -122,7 +121,7 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/ringcache, readOnly: true}
             {{- if $volume.enabled }}
-            - {name: data, mountPath: {{ get $config "data-dir" | default "/data" | quote }}}
+            - {name: data, mountPath: {{ get $config "data-dir" | quote }}}
             {{- end }}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /tls, readOnly: true}
@@ -160,5 +159,5 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: {storage: {{ $volume.size | default "2Gi" | quote }}}
+          requests: {storage: {{ $volume.size | quote }}}
   {{- end }}
