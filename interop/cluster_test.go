@@ -106,7 +106,7 @@ func (f *cluster) spawn(addr string, seeds []string) {
 func (f *cluster) start(spec proc.Spec) *proc.Process {
 	f.t.Helper()
 	// Variables such as RINGCACHE_IO run all tests with another setting. RINGCACHE_LONG is none.
-	spec.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGCACHE_LONG=") })
+	spec.Env = slices.DeleteFunc(append(os.Environ(), spec.Env...), func(e string) bool { return strings.HasPrefix(e, "RINGCACHE_LONG=") })
 	spec.Count = "peer is dead"
 	p, err := f.nodes.Start(f.t.Context(), spec)
 	if err != nil {

@@ -92,6 +92,7 @@ func TestUnreachableSeedIsNamedOnce(t *testing.T) {
 func refused(t *testing.T, args ...string) (text string, code int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary, args...)
+	cmd.Dir = t.TempDir()
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()

@@ -196,24 +196,31 @@ To remove a node that runs, use "cluster drain".`,
 
 func newClusterStop() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "stop", Short: "Stop the whole cluster, with --keep to start it again with its content", Args: cobra.NoArgs,
-		Example: "  ringcache cluster stop --keep",
-		Long: `Stop all members together and wait until they have ended. Without --keep the content
-is discarded. With it each member keeps its entries for the next start, which needs a
-data-dir or warm-dir with room for them on each, and no move under way. If a member
-cannot take part, nothing is stopped. If a save fails after all, so does the command.`,
+		Use: "stop", Short: "Stop the whole cluster, to start it again with its content", Args: cobra.NoArgs,
+		Example: "  ringcache cluster stop\n  ringcache cluster stop --discard",
+		Long: `Stop all members together and wait until they have ended. Each saves its entries for
+the next start, which needs a folder with room for them on each, and no move under way.
+If a member cannot take part, it is named and nothing is stopped. If a save fails after
+all, so does the command. With --discard nothing is saved.`,
 	}
-	keep := cmd.Flags().Bool("keep", false, "keep the entries for the next start")
+	asksToKeep := cmd.Flags().Bool("keep", false, "keep the entries for the next start, which is the default")
+	discard := cmd.Flags().Bool("discard", false, "drop all entries")
+
 	return operator(cmd, func(c *controlclient.Client, _ []string) error {
-		members, unseen, err := c.Stop(cmd.Context(), *keep)
+		if *asksToKeep && *discard {
+			return usage(errors.New("--keep and --discard contradict each other; choose one"))
+		}
+
+		keep := !*discard
+		members, unseen, err := c.Stop(cmd.Context(), keep)
 		if err != nil {
 			return err
 		}
 		for _, addr := range unseen {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s cannot be reached from here and may still be stopping%s\n", addr, yes(*keep, "; its exit code tells whether it has saved"))
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s cannot be reached from here and may still be stopping%s\n", addr, yes(keep, "; its exit code tells whether it has saved"))
 		}
 		content := "their content is discarded"
-		if *keep {
+		if keep {
 			content = "start them with the same directories to get their content back"
 		}
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d members have stopped; %s\n", members, content)

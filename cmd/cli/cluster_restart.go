@@ -42,8 +42,8 @@ Unless restart-handover is off, the other members serve its
 slots meanwhile. The next node follows when all replicas are complete.
 
 Nothing is restarted unless the binary and configuration of each node pass a check. The
-command stops at the first node that does not return. Nodes need Linux and a data-dir or
-warm-dir, and this command must reach each at its own address.`,
+command stops at the first node that does not return. Nodes need Linux and a folder for
+their entries, and this command must reach each at its own address.`,
 	}
 
 	r := &rollingRestart{cmd: cmd}

@@ -77,7 +77,7 @@ func TestConfigRewriteForgotSave(t *testing.T) {
 	contains(t, h.setSave("60 1"), "not started with")
 }
 
-func TestOnlyANamedDirMayFailAStartOrStop(t *testing.T) {
+func TestOnlyANamedDirMayFailAStart(t *testing.T) {
 	const id = "0123456789012345678901234567890123456789"
 
 	for _, blocked := range []string{"node.id", "ringcache-" + id + ".arena"} {
@@ -94,8 +94,10 @@ func TestOnlyANamedDirMayFailAStartOrStop(t *testing.T) {
 		h.awaitLog("the keys will be lost at a stop", blocked)
 		contains(t, h.ask("config get save"), "save\n\n")
 	}
+}
 
-	for flags, succeeds := range map[string]bool{"": true, "--dir .": false} {
+func TestAFailedSaveFailsTheStop(t *testing.T) {
+	for _, flags := range []string{"", "--dir ."} {
 		h := newRedisHome(t, onSocket+"logfile log")
 		p := start(t, h.command("redis-server redis.conf "+flags))
 		if err := os.RemoveAll(h.path("ringcache-s")); err != nil {
@@ -103,8 +105,8 @@ func TestOnlyANamedDirMayFailAStartOrStop(t *testing.T) {
 		}
 
 		h.ask("shutdown")
-		if code := p.exitCode(); (code == exitOK) != succeeds {
-			t.Errorf("with %q, the exit code is %d", flags, code)
+		if code := p.exitCode(); code == exitOK {
+			t.Errorf("with %q, want a failed save to end with an error, got the exit code %d", flags, code)
 		}
 		contains(t, h.read("log"), "the entries are lost")
 	}

@@ -52,8 +52,9 @@ has Redis's defaults: it is single, on port 6379. Redis's flags work too, such a
 --bind, --maxmemory, --maxmemory-policy, --requirepass, --dir, --save and --appendonly no.
 At its first start, such a node loads the dump.rdb that Redis has left.
 
-With --data-dir or --warm-dir, a node saves for its next start the entries that no
-other node takes or has room for, and "ringcache cluster restart" restarts it in place.
+At a stop, a node saves for its next start the entries that no other node takes or has
+room for. They go to the folder ringcache-PORT in the working directory, unless --data-dir
+or --warm-dir names another. With --data-dir off, it writes no file.
 
 %s`, ringcache.SessionTimeout, exitCodes),
 		Example: `  ringcache serve

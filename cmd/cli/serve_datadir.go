@@ -33,7 +33,7 @@ const (
 // own then, as every container has.
 var errHolderStays = errors.New("it has the same address, and has not stopped")
 
-// claimSnapshotDir prepares a data directory that stands for Redis's dir. If nobody has asked for one,
+// claimSnapshotDir prepares the default data directory, or one that stands for Redis's dir. If nobody has asked for one,
 // a fault must not stop the node, which then goes without. The node has to be listening already.
 func claimSnapshotDir(ctx context.Context, c *config.Config, o *ringcache.Options) (standIn node.StandIn, release func()) {
 	standIn = c.StandIn()

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -16,8 +15,7 @@ func TestClusterStopAndStart(t *testing.T) {
 	up := func(order ...int) (keys int64) {
 		nodes = nil
 		for _, i := range order {
-			nodes = append(nodes, start(t, command(t, nil, "serve", "--addr", addrs[i], "--seeds", strings.Join(addrs, ","),
-				"--max-memory", "16mb", "--data-dir", filepath.Join(dir, fmt.Sprint(i)))))
+			nodes = append(nodes, serveIn(t, dir, "--addr", addrs[i], "--seeds", strings.Join(addrs, ",")))
 		}
 		return clusterJSON[controlapi.Status](t, addrs[0], "wait", "--healthy", "--nodes", "3").Keys
 	}
@@ -38,9 +36,15 @@ func TestClusterStopAndStart(t *testing.T) {
 			call(t, addr, fmt.Sprintf("SET key%d v", i))
 		}
 	}
-	down("kept the entries", "stop", "--keep")
-	if got := up(2, 0, 1); got != keys {
-		t.Errorf("%d of %d keys are back", got, keys)
+	for _, stop := range [][]string{{"stop"}, {"stop", "--keep"}} {
+		down("kept the entries", stop...)
+		if got := up(2, 0, 1); got != keys {
+			t.Errorf("want all %d keys back after %q, got %d", keys, stop, got)
+		}
 	}
-	down("no entries are kept", "stop")
+
+	down("no entries are kept", "stop", "--discard")
+	if got := up(0, 1, 2); got != 0 {
+		t.Errorf("want no keys after --discard, got %d", got)
+	}
 }

@@ -10,10 +10,10 @@ import (
 // StandIn is what a configuration in Redis's words says beyond the settings. Only the server reads
 // such a configuration, so none of this is a public option.
 type StandIn struct {
-	// SnapshotDir says that the data directory was meant for Redis's snapshots. Even on a tmpfs it
+	// SnapshotDir says that the data directory is the default one, or was meant for Redis's snapshots. Even on a tmpfs it
 	// then has room for the data only, and not for all of max-memory.
 	SnapshotDir bool
-	// DirIsDefault says that nobody has asked for that directory, so that no fault of it may be fatal.
+	// DirIsDefault says that nobody has asked for that directory, so that no fault of it may keep the node from starting.
 	DirIsDefault bool
 	// AwaitDir is set for a single node whose directory another server still has. It returns true once this
 	// process has locked the directory. When ctx ends it makes a last attempt.
@@ -31,7 +31,7 @@ type StandIn struct {
 // WarnOfNoDir says that a node goes without its default directory. Entries that an earlier process has
 // left there become outdated from now on.
 func WarnOfNoDir(log *slog.Logger, dir string, fault error) {
-	log.Warn(`the keys will be lost at a stop: set dir to keep them, or save "" if that is meant`, "error", fault,
+	log.Warn("the keys will be lost at a stop: set data-dir (in a redis.conf, dir) to keep them, or data-dir off if that is meant", "error", fault,
 		"advice", "unless another server uses it, remove "+dir+", or a later start may bring old keys back")
 }
 

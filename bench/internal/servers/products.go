@@ -44,7 +44,7 @@ func (p Product) command(addr string, o Options) []string {
 
 	switch p.Kind {
 	case Ring:
-		add(true, "serve", "--addr", addr)
+		add(true, "serve", "--addr", addr, "--warm-dir", "off") // as Redis's save "" below
 		add(o.Single, "--single")
 		add(o.MemoryMiB > 0, "--max-memory", mib+"mb")
 		add(o.TLS != "", "--tls-cert", cert, "--tls-key", key)

@@ -53,7 +53,7 @@ func (s *Stepper) Drain(ctx context.Context) (why string, err error) {
 	}
 	switch staying, _ := s.others(); {
 	case staying == 0:
-		return "no member stays; `ringcache cluster stop --keep` stops a cluster with its content", err
+		return "no member stays; `ringcache cluster stop` stops a cluster with its content", err
 	case s.Hurried():
 		return "SHUTDOWN NOW", err
 	case moving.Err() != nil:

@@ -47,7 +47,7 @@ func (s *sharded) start(ctx context.Context, nodes int) error { return addNodes(
 
 func (s *sharded) launch(ctx context.Context, n node) (*node, error) {
 	args := []string{"serve", "--addr", n.addr, "--cluster-name", s.procs.Name() + "-" + filepath.Base(n.dir),
-		"--max-memory", s.o.MaxMemory, "--log-level", "warn"}
+		"--max-memory", s.o.MaxMemory, "--log-level", "warn", "--warm-dir", "off"}
 	return s.run(ctx, n, s.o.Binary, append(args, s.o.Args...)...)
 }
 

@@ -10,6 +10,9 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +43,7 @@ type Fleet struct {
 	proc.Group
 	Ask *Inspector
 	o   Options
+	dir string // has the data directories
 }
 
 // New returns a fleet without nodes. Close must follow.
@@ -49,13 +53,21 @@ func New(o Options) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Fleet{Ask: ask, o: o}, nil
+
+	dir, err := os.MkdirTemp("", "ringcache-fleet-")
+	if err != nil {
+		ask.Close()
+		return nil, err
+	}
+
+	return &Fleet{Ask: ask, o: o, dir: dir}, nil
 }
 
-// Close kills all processes and waits for them.
+// Close kills all processes, waits for them, and removes what they have saved.
 func (f *Fleet) Close() {
 	f.Group.Close()
 	f.Ask.Close()
+	_ = os.RemoveAll(f.dir) // what stays is in the temporary directory
 }
 
 // Name is that of the cluster.
@@ -76,7 +88,11 @@ func (f *Fleet) Spec(addr string, seeds []string, flags ...string) proc.Spec {
 	if len(seeds) > 0 {
 		args = append(args, "--seeds", strings.Join(seeds, ","))
 	}
-	return proc.Spec{Binary: f.o.Binary, Addr: addr, Args: slices.Concat(args, f.o.Args, flags)}
+
+	// The default would be in the caller's working directory, and bring the keys of an earlier run.
+	dataDir := "RINGCACHE_DATA_DIR=" + filepath.Join(f.dir, url.QueryEscape(addr))
+
+	return proc.Spec{Binary: f.o.Binary, Addr: addr, Env: []string{dataDir}, Args: slices.Concat(args, f.o.Args, flags)}
 }
 
 // AddAt starts a node that has all others as its seeds, and returns when its port answers.

@@ -221,7 +221,7 @@ func clusterKeys(v *Values, p *Process) []Key {
 		{Name: "accepted-secrets", Secret: true, Example: "the next or the previous secret", Kind: acceptedSecrets(&v.AcceptedSecrets),
 			Usage: "further secrets that other nodes may prove, or passwords of nodes without a secret, so that either can be changed node by node; see docs/operate/security.md"},
 		{Name: "data-dir", Example: "./ringcache-data", Kind: text(&v.DataDir, maxText),
-			Usage: "directory for the node ID, pins, weight and saved entries (see warm-dir); without it, the ID is derived from the cluster name and address"},
+			Usage: "directory for the node ID, pins, weight and saved entries (see warm-dir); defaults to ringcache-PORT in the working directory unless warm-dir is set; with off the node writes no such file, and its ID is derived from the cluster name and address"},
 	}
 }
 

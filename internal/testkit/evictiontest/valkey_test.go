@@ -139,7 +139,7 @@ func playTogether(b *testing.B, group []int) (clients []*client) {
 // startServer returns the address of a new server.
 func startServer(b *testing.B, server string, l *load, profile []string) string {
 	limit := fmt.Sprint(l.memory>>20, "mb")
-	serve := []string{"serve", "--single", "--addr", "127.0.0.1:{port}", "--max-memory", limit, "--policy", *policy}
+	serve := []string{"serve", "--single", "--addr", "127.0.0.1:{port}", "--max-memory", limit, "--policy", *policy, "--data-dir", b.TempDir()}
 
 	switch server {
 	case "ringcache":

@@ -78,10 +78,11 @@ func freeAddr(t *testing.T) string {
 // serve starts a node that ends with the test.
 func serve(t *testing.T, binary, addr string, flags ...string) *proc.Process {
 	t.Helper()
+	dir := t.TempDir()
 	var g proc.Group
 	t.Cleanup(g.Close)
 	args := append([]string{"serve", "--addr", addr, "--password", password, "--max-memory", "16mb"}, flags...)
-	p, err := g.Start(t.Context(), proc.Spec{Binary: binary, Addr: addr, Args: args})
+	p, err := g.Start(t.Context(), proc.Spec{Binary: binary, Addr: addr, Args: args, Dir: dir})
 	must(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -52,7 +52,7 @@ func (r *rolled) refuses(binary string, flags ...string) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), limit)
 	defer cancel()
-	args := append([]string{"serve", "--addr", freeAddr(r.t), "--seeds", r.addrs[0], "--max-memory", "16mb"}, flags...)
+	args := append([]string{"serve", "--addr", freeAddr(r.t), "--seeds", r.addrs[0], "--max-memory", "16mb", "--data-dir", r.t.TempDir()}, flags...)
 	out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "authentication failed") {
 		r.t.Errorf("a node with %q ends with %v: %s", flags, err, out)

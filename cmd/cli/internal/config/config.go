@@ -24,6 +24,9 @@ import (
 // FileVariable names the configuration file when the --config flag does not.
 const FileVariable = setting.EnvPrefix + "CONFIG"
 
+// noDir as data-dir says that a server writes no file.
+const noDir = "off"
+
 // Origin says where a value came from: "default", "ring.yaml:3",
 // "RINGCACHE_ADDR" or "--addr".
 type Origin string
@@ -62,7 +65,7 @@ type Config struct {
 
 	input     Input
 	redisFile bool
-	redisDir  bool // data-dir follows from Redis's dir or save, or from their defaults
+	redisDir  bool // data-dir is the default, or follows from Redis's dir or save
 }
 
 // keys is the table for looking things up. Nothing is set through it.
@@ -176,6 +179,9 @@ func Load(in Input) (*Config, error) {
 		}
 		where[key.Name], invalid[key.Name] = last.where, !ok
 		c.Entries = append(c.Entries, Entry{key.Name, shown, last.from})
+	}
+	if c.Options.DataDir == noDir {
+		c.Options.DataDir = ""
 	}
 	for _, x := range slices.Concat(c.openDiscovery(), in.Custom.Construct(values), setting.Conflicts(values, &c.Process)) {
 		if !slices.ContainsFunc(x.Keys, func(k string) bool { return invalid[k] }) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/cmd/cli/internal/redisconf"
-	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 // RedisDefault is the origin of a value that nobody gave to a node which was started as Redis is.
@@ -53,6 +52,9 @@ func (s *sources) translateRedis(in Input) (faults Faults) {
 		where := set.From.Where
 		g := given{key: lookup(set.Key), text: set.Value, where: where, from: cmp.Or(Origin(where), RedisDefault), directive: set.From.Name}
 		switch {
+		case (set.Key == "data-dir") && (set.From.Layer == redisconf.Default):
+			g.from = Default // that of every server, with or without Redis's defaults
+			s.defaults = append(s.defaults, g)
 		case set.From.Layer == redisconf.Default:
 			s.defaults = append(s.defaults, g)
 		case set.From.Layer == redisconf.File:
@@ -86,8 +88,8 @@ func (s *sources) redisContext(in Input) redisconf.Context {
 	}
 	c.Seeded = own("seeds") != "" || cmp.Or(own("discovery"), "static") != "static"
 
-	single, err := setting.ParseSwitch(own("single"))
-	c.OwnDir = own("data-dir")+own("warm-dir") != "" || (err == nil && !single)
+	isProxy := in.Proxy || ((own("upstream") != "") && (own("proxy-addr") == ""))
+	c.OwnDir = isProxy || (own("data-dir")+own("warm-dir") != "")
 	c.InImage = slices.Contains(in.Environ, ImageVariable+"=1")
 
 	if c.Defaults {

@@ -21,13 +21,13 @@ func (c *Config) HasRedisName() bool { return c.input.AsRedis }
 // HasRedisDefaults reports whether it has that name, or a redis.conf.
 func (c *Config) HasRedisDefaults() bool { return c.input.AsRedis || c.redisFile }
 
-// DataDirIsDefault reports whether the node has a data directory only because Redis saves by default.
+// DataDirIsDefault reports whether the node has a data directory that nobody has asked for.
 func (c *Config) DataDirIsDefault() bool {
-	return slices.ContainsFunc(c.Entries, func(e Entry) bool { return e.Key == "data-dir" && e.Origin == RedisDefault })
+	return slices.ContainsFunc(c.Entries, func(e Entry) bool { return (e.Key == "data-dir") && (e.Origin == Default) && (e.Value != "") })
 }
 
 func (g given) isRedisDir() bool {
-	return g.directive == "dir" || g.directive == "save" || g.from == RedisDefault
+	return g.directive == "dir" || g.directive == "save" || g.from == Default
 }
 
 // StandIn returns what the node has to know of Redis's directives.

@@ -39,8 +39,10 @@ func (c *Config) Warnings() (out []string) {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
 	}
 	out = append(out, c.loopbackWarnings(context.Background(), func(context.Context) []string { return o.Seeds })...)
-	if o.WarmDir != "off" && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(o.WarmDir)) {
-		out = append(out, "warm-dir names a directory called "+o.WarmDir+": to keep no entries, write off")
+	for _, p := range [][2]string{{"data-dir", o.DataDir}, {"warm-dir", o.WarmDir}} {
+		if (p[1] != noDir) && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(p[1])) {
+			out = append(out, p[0]+" names a directory called "+p[1]+": to keep no entries, write off")
+		}
 	}
 	if (*setting.Values)(o).MirrorReads != 0 {
 		out = append(out, "mirror-reads has no effect any more: remove it")

@@ -224,9 +224,8 @@ func (t *translation) persistence(port string) {
 	t.warnOfAppendOnlyFiles(dir)
 	t.findSnapshot(dir)
 
-	// Without a word on it, Redis saves in its working directory. A member of a cluster hands its keys
-	// over instead, and a data directory would give it another ID.
-	byDefault := t.Defaults && !t.Seeded && !t.OwnDir
+	// Without a word on it, a node saves in its working directory, as Redis does. One that draws its port has no name for that.
+	byDefault := !t.OwnDir && (port != "0")
 	if len(points) == 0 && (save.given() || (!dir.given() && !byDefault)) {
 		return
 	}
@@ -236,7 +235,10 @@ func (t *translation) persistence(port string) {
 	}
 	t.Save = t.savePoints()
 	t.set("data-dir", t.NodeDir, dir)
-	t.warn(strongest(save, dir), "there are no periodic snapshots: the keys are saved at a clean stop, and a crash loses them")
+
+	if asked := strongest(save, dir); t.Defaults || asked.given() {
+		t.warn(asked, "there are no periodic snapshots: the keys are saved at a clean stop, and a crash loses them")
+	}
 }
 
 // findSnapshot names the file from which Redis would start, even with save "". A member of a cluster

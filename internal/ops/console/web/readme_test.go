@@ -40,7 +40,7 @@ func TestPictureOfAJoin(t *testing.T) {
 	}))
 	check(t, proc.Pause(t.Context(), *calm))
 	_, err = group.Start(t.Context(), proc.Spec{Binary: *binary, Addr: local(port + 3), Args: []string{"serve", "--addr", local(port + 3),
-		"--seeds", local(port), "--cluster-name", fmt.Sprint("dev-", port), "--max-memory", "128mb"}})
+		"--seeds", local(port), "--cluster-name", fmt.Sprint("dev-", port), "--max-memory", "128mb", "--data-dir", t.TempDir()}})
 	check(t, err)
 	if out, err := proc.Output(t.Context(), *binary, "cluster", "wait", "--healthy", "--nodes", "4", "--timeout", "5m", "--addr", local(port)); err != nil {
 		t.Fatalf("%v: %s", err, out)
