@@ -16,7 +16,7 @@ func newClusterMaxValue() *cobra.Command {
 		Long: `Set max-value on all members at once, without a restart. Members that join later follow,
 and with a data-dir it outlasts a restart of all. A node returns to its configuration when
 you change max-value there; "default" does that for all. Larger values that are already
-stored stay until they are replaced, or their slot moves.`,
+stored stay until they are replaced.`,
 	}
 	return operator(cmd, func(c *controlclient.Client, args []string) error {
 		bytes, err := controlclient.Get[int64](cmd.Context(), c, append([]string{"MAXVALUE"}, args...)...)

@@ -194,7 +194,6 @@ func TestRestartInPlaceIsRefusedBeforehand(t *testing.T) {
 			last.configure("cluster-secret: quite another secret", "accepted-secrets: the secret of all members")
 		},
 		"may have to be converted": func() { last.configure("max-memory: 64mb") },
-		"larger values":            func() { last.configure("max-value: 2kb") },
 		"cannot be saved":          func() { limitFiles(t, last.process, 100<<10) },
 	} {
 		spoil()

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -17,6 +19,25 @@ const (
 	leastByteRate = 64 << 10   // per second
 	maxBytesRate  = 1 << 40    // per second
 )
+
+// maxPause is how long a pause holds keys back. Their previous owner drops them after handoff.KeepFor without a fetch.
+const maxPause = handoff.KeepFor - 2*time.Minute
+
+// endLongPause resumes the transfers once keys have waited for maxPause. It is called every second.
+func (s *Service) endLongPause() {
+	now := s.o.Now()
+
+	switch {
+	case !s.o.Transfer.Paused() || !s.o.Transfer.Open():
+		s.heldSince = 0
+	case s.heldSince == 0:
+		s.heldSince = now
+	case now-s.heldSince >= maxPause.Milliseconds():
+		s.o.Transfer.SetPaused(false)
+		s.Record(event.New(event.Migrate, "resume"))
+		s.o.Logger.Warn("transfers resume, or the keys that wait would be dropped; to keep them slow, use `ringcache migrate rate`", "paused_for", maxPause.String())
+	}
+}
 
 // migrateAll answers MIGRATE: all members pause or resume their transfers, or set their rates.
 func (s *Service) migrateAll(user string, args []string) error {

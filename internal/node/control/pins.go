@@ -27,11 +27,30 @@ func (s *Service) PinnedHere() bool {
 	return slices.ContainsFunc(records, func(r topology.PinRecord) bool { return slices.Contains(r.Nodes, s.o.ID) })
 }
 
-// pin writes pins and adopts the View that follows. No nodes: the slots are not
-// pinned any more.
-func (s *Service) pin(slots []uint16, nodes []topology.NodeID, group string) {
-	s.pins.write(slots, nodes, group)
+// pin pins slots to nodes, unpins the freed ones, and adopts the View that follows.
+func (s *Service) pin(slots []uint16, nodes []topology.NodeID, group string, freed []uint16) error {
+	var changed ring.SlotSet
+	for _, slot := range slices.Concat(slots, freed) {
+		changed.Add(slot)
+	}
+
+	planned := slices.DeleteFunc(slices.Clone(s.pins.Records()), func(r topology.PinRecord) bool { return changed.Has(r.Slot) })
+	for _, slot := range slots {
+		planned = append(planned, topology.PinRecord{Slot: slot, Nodes: nodes})
+	}
+	if err := s.checkRoom(s.node.View().Members(), planned); err != nil {
+		return err
+	}
+
+	if len(freed) > 0 {
+		s.pins.write(freed, nil, "")
+	}
+	if len(slots) > 0 {
+		s.pins.write(slots, nodes, group)
+	}
 	s.node.Rebuild(true)
+
+	return nil
 }
 
 // listPins lists the pins with those who own the slots now.
@@ -82,7 +101,9 @@ func (s *Service) pinRange(user, list, name string) error {
 	for slot := first; slot <= last; slot++ {
 		slots = append(slots, slot)
 	}
-	s.pin(slots, []topology.NodeID{m.ID}, "")
+	if err := s.pin(slots, []topology.NodeID{m.ID}, "", nil); err != nil {
+		return err
+	}
 	s.record(m, event.New(event.Pinned, first, last).By(user))
 	s.o.Logger.Info("slots pinned by a client", "first", first, "last", last, "to", m.Addr())
 	return nil
@@ -94,16 +115,18 @@ func (s *Service) unpinRange(user, list string) (int, error) {
 	if !ok {
 		return 0, errSlotList
 	}
-	return s.unpin(user, slices.DeleteFunc(s.pins.slots(""), func(slot uint16) bool { return slot < first || slot > last })), nil
+	return s.unpin(user, slices.DeleteFunc(s.pins.slots(""), func(slot uint16) bool { return slot < first || slot > last }))
 }
 
-func (s *Service) unpin(user string, slots []uint16) int {
+func (s *Service) unpin(user string, slots []uint16) (int, error) {
 	if len(slots) > 0 {
-		s.pin(slots, nil, "")
+		if err := s.pin(nil, nil, "", slots); err != nil {
+			return 0, err
+		}
 		s.record(nil, event.New(event.Unpinned, len(slots)).By(user))
 		s.o.Logger.Info("slots unpinned by a client", "slots", len(slots))
 	}
-	return len(slots)
+	return len(slots), nil
 }
 
 // group answers GROUP <name> <node>[,<node>...] <tag> [<tag> ...] with the number
@@ -138,10 +161,10 @@ func (s *Service) group(user, name, members string, tags []string) (int, error) 
 		taken[ring.Slot([]byte(tag))] = true
 	}
 	slots := slices.Sorted(maps.Keys(taken))
-	if gone := slices.DeleteFunc(s.pins.slots(name), func(slot uint16) bool { return taken[slot] }); len(gone) > 0 {
-		s.pins.write(gone, nil, "")
+	gone := slices.DeleteFunc(s.pins.slots(name), func(slot uint16) bool { return taken[slot] })
+	if err := s.pin(slots, nodes, name, gone); err != nil {
+		return 0, err
 	}
-	s.pin(slots, nodes, name)
 	s.record(nil, event.New(event.Grouped, name, len(slots), len(nodes)).By(user))
 	s.o.Logger.Info("group of nodes set by a client", "group", name, "slots", len(slots), "nodes", len(nodes))
 	return len(slots), nil
@@ -152,7 +175,7 @@ func (s *Service) ungroup(user, name string) (int, error) {
 	if name == "" {
 		return 0, errors.New("a group has a name")
 	}
-	return s.unpin(user, s.pins.slots(name)), nil
+	return s.unpin(user, s.pins.slots(name))
 }
 
 // propose adds PIN <slots> <node> and UNPIN <slots> to the changes that operate can plan.

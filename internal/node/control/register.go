@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // Register implements service.Service.
@@ -57,9 +58,10 @@ func (s *Service) Register(r *service.Registry) {
 
 	s.handleQuestions(s.o.Members)
 	s.handleOrders(s.o.Members)
+	s.handleRoomQuestions()
 	s.registerSettings(r)
 	s.registerAbsences(r)
-	r.Hook(service.Hooks{Run: s.changeLoop, Joined: s.learnRates, Figures: s.fillStats})
+	r.Hook(service.Hooks{Run: s.changeLoop, Joined: s.learnRates, Tick: s.endLongPause, Figures: s.fillStats})
 }
 
 func unknownSubcommand(_ service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
@@ -106,7 +108,11 @@ func (s *Service) failedCommand(_ service.Caller, args []string) (any, error) {
 }
 
 func (s *Service) weightCommand(c service.Caller, args []string) (any, error) {
-	if _, err := controlapi.ParseWeight(args[1]); err != nil {
+	weight, err := controlapi.ParseWeight(args[1])
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkRoomWith(args[0], func(m *topology.Member) { m.Weight = weight }); err != nil {
 		return nil, err
 	}
 
@@ -114,6 +120,10 @@ func (s *Service) weightCommand(c service.Caller, args []string) (any, error) {
 }
 
 func (s *Service) drainCommand(c service.Caller, args []string) (any, error) {
+	if err := s.checkRoomWith(args[0], func(m *topology.Member) { m.State = topology.Draining }); err != nil {
+		return nil, err
+	}
+
 	return nil, passOn(s, args[0], drainTopic, peer.Author(c.UserName()))
 }
 

@@ -41,6 +41,12 @@ type config struct {
 func (s *Service) params() map[string]param {
 	c, rec, eng, notifier, moves := &s.config, s.rec, s.o.Engine, s.o.Notifier, s.o.Transfer
 	limit := func() int64 { return eng.Stats().MaxBytes }
+	setLimit := func(bytes int64) error {
+		if err := eng.CheckLowerLimit(bytes); err != nil {
+			return err
+		}
+		return eng.SetMaxBytes(bytes)
+	}
 	parseAnyPolicy := func(v string) (string, error) { return parsePolicy(v, eng.CustomPolicy()) }
 	policy := fallible("policy", eng.Policy, parseAnyPolicy, eng.SetPolicy)
 	policy.get = func() string { return redisPolicyName(eng.Policy()) }
@@ -55,7 +61,7 @@ func (s *Service) params() map[string]param {
 		return int64(bytes)
 	}
 	return map[string]param{
-		"maxmemory":        fallible("max-memory", limit, parseLimit, eng.SetMaxBytes),
+		"maxmemory":        fallible("max-memory", limit, parseLimit, setLimit),
 		"maxmemory-policy": policy,
 		"policy":           ownPolicy,
 		"max-value":        fallible("max-value", eng.MaxValue, parseMaxValue, func(bytes int) error { return s.o.Node.SetMaxValue(bytes) }),

@@ -56,7 +56,7 @@ const (
 // entries go at all. A custom policy decides by itself, except about loans (custom_loan.go). The
 // errors are those of Txn.Set; the result means nothing then.
 func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, error) {
-	if err := e.checkSizes(a.Key, a.Type, a.Value); err != nil {
+	if err := e.checkStored(len(a.Key), len(a.Value)); err != nil {
 		return Touched, err
 	}
 	if a.Type >= typeCompressed {

@@ -198,7 +198,7 @@ func (t *Txn) statOf(r record) Stat {
 // has passed. That is no change by a client. A guest has to be read here to stay: it makes no use of
 // a ghost, and does not tune the policy. The errors are those of Set.
 func (t *Txn) Adopt(key []byte, typ Type, value []byte, deadline int64, guest bool) (stored bool, err error) {
-	w, err := t.copyOf(key, typ, value, deadline)
+	w, err := t.foreignCopyOf(key, typ, value, deadline)
 	if err != nil {
 		return false, err
 	}

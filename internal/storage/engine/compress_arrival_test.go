@@ -140,8 +140,8 @@ func TestWarmFileKeepsCompressedEntries(t *testing.T) {
 		o := warmCompressing()
 		o.Shards = shards
 		o.MaxValue = 400
-		if a := openCopy(t, t.TempDir(), file, o).Attachment(); a.Entries != 0 || a.TooLarge != int64(kept) {
-			t.Errorf("the limit of values does not apply to the original size: %+v", a)
+		if a := openCopy(t, t.TempDir(), file, o).Attachment(); a.Entries != int64(kept) || a.TooLarge != 0 {
+			t.Errorf("want all %d values, although they are above the limit: %+v", kept, a)
 		}
 	}
 }

@@ -17,16 +17,18 @@ import (
 // layout, or that needs more memory than the limit allows, is converted: its records are read
 // segment by segment, the oldest first, and stored as arrivals. So if not all of them fit, the
 // hottest stay (displace.go), and the process never holds more than its limit and one segment.
+// But if keys would go that the policy never evicts, the file stays as it is (unevictable.go).
 // So is a file with another Sharding, whose records get the slots of their keys.
 
 // conversion is the state of Engine.convert.
 type conversion struct {
 	e *Engine
 	// old describes the file. Its arena has a shape but no memory: records are read from the file.
-	old     *Engine
-	segment []byte // the one being read
-	large   []byte // key and value of a record in a chain
-	met     int64  // live records within the limits on keys and values
+	old        *Engine
+	segment    []byte // the one being read
+	large      []byte // key and value of a record in a chain
+	met        int64  // live records within the limit on keys
+	metLasting int64  // of these, those without a deadline
 
 	dictionaries     []*dictionary // of the file, by their numbers
 	decoded, encoded batch         // the value of the record that is being stored
@@ -63,7 +65,13 @@ func (e *Engine) convert(h *fileHeader, section []byte, lead int64, o *Options) 
 	c := &conversion{e: e, old: old}
 	c.adoptDictionaries(im.dictionaries)
 	if !e.file.Live {
-		return im, c.run()
+		if err := c.run(); err != nil {
+			return nil, err
+		}
+		return im, c.checkLoss()
+	}
+	if err := c.checkRoom(); err != nil {
+		return nil, err
 	}
 	return im, e.arena.Refill(func() error {
 		if err := e.file.mark(fileHeader{State: stateInUse, Layout: layout}); err != nil {
@@ -161,8 +169,7 @@ func (c *conversion) copySegment(s *shard, g *segment) error {
 
 // copyRecord completes an arrival with the key and value of its record, and stores it.
 func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error {
-	tooLarge := !r.compressed() && !c.e.admits(s, r)
-	if tooLarge && (len(c.e.flattened) == 0 || r.klen() > c.e.maxKey || r.paged()) {
+	if r.klen() > c.e.maxKey {
 		c.e.found.TooLarge++
 		return nil
 	}
@@ -177,18 +184,13 @@ func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error 
 	if r.compressed() && !c.carryCompressed(&c.decoded, &a) {
 		return nil
 	}
-	if tooLarge && !c.e.flattened[flatName{a.DB, r.slot(), string(a.Key)}] {
-		c.e.found.TooLarge++
-		return nil
-	}
 	slot := r.slot()
 	if c.e.found.Resharded {
 		slot = c.e.Sharding.Slot(a.Key)
 	}
 	c.met++
-	if tooLarge {
-		c.e.restoreInPages(slot, a, now)
-		return nil
+	if a.Deadline == 0 {
+		c.metLasting++
 	}
 	if r.paged() {
 		return c.copyPages(s, slot, a, now)
@@ -222,8 +224,8 @@ func (c *conversion) readChain(block uint32, n int) error {
 	return nil
 }
 
-// restore stores an entry of a warm file, unless the memory is full of hotter ones. What does not
-// fit has to go under every policy, so here all of them displace; a custom one decides by itself.
+// restore stores an entry of a warm file, unless the memory is full of hotter ones. All
+// policies displace here, and checkLoss judges the result; a custom one decides by itself.
 func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 	p, how := e.policy.Load(), inUnused
 	if p.custom {
@@ -256,19 +258,10 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 	}
 }
 
-// admits reports whether a record is within the limits on keys and values.
-func (e *Engine) admits(s *shard, r record) bool {
-	size := r.vlen()
-	if r.compressed() {
-		size = s.sizeOfValue(r)
-	}
-	return e.tooLarge(r.klen(), r.typ(), size) == nil
-}
-
 // dropTooLarge removes the entries of a file that was taken over as it is, if they are beyond the
-// limits on keys or values. Nothing else runs yet.
+// limit on keys. Nothing else runs yet.
 func (e *Engine) dropTooLarge() {
-	e.found.TooLarge += e.dropFound(CauseTooLarge, func(s *shard, r record) bool { return !e.admits(s, r) })
+	e.found.TooLarge += e.dropFound(CauseTooLarge, func(_ *shard, r record) bool { return r.klen() > e.maxKey })
 }
 
 // dropFound removes and counts entries of such a file. They do not show in the statistics of this process.

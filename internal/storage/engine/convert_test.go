@@ -53,6 +53,15 @@ func TestLowerMemoryLimitKeepsHotEntries(t *testing.T) {
 				c.read(0, keys, 5)
 				mustClose(t, c.e)
 				o.MaxBytes, o.Shards = 1<<20, 4>>(i%2) // of the same layout, and of another
+				if !policyNamed(policy).evicts {
+					wantRefusedFile(t, path, o)
+
+					o.MaxBytes = 4 << 20
+					if a := reopen(t, path, o).Attachment(); a.Entries != keys {
+						t.Errorf("after a refused start the file has %d entries, want all %d", a.Entries, keys)
+					}
+					return
+				}
 				c.e = reopen(t, path, o)
 				a := c.e.Attachment()
 				if hot := c.count(0, keys, 5); hot != keys/5 || a.Entries+a.NoRoom != keys || a.Entries < int64(c.fits())*85/100 {
@@ -70,7 +79,7 @@ func TestLowerMemoryLimitKeepsHotEntries(t *testing.T) {
 	}
 }
 
-func TestLowerLimitsOnKeysAndValuesEmptiedTheFile(t *testing.T) {
+func TestLowerLimitsDropLongKeysAndKeepLargeValues(t *testing.T) {
 	for where, dir := range fileDirs(t) {
 		for _, limit := range []int64{4 << 20, 16 << 20} { // as it is, and converted
 			t.Run(fmt.Sprint(where, "/", limit), func(t *testing.T) {
@@ -80,12 +89,6 @@ func TestLowerLimitsOnKeysAndValuesEmptiedTheFile(t *testing.T) {
 				mustSet(t, e, 1, bytes.Repeat([]byte("k"), 13), nil, 0)
 				mustClose(t, e)
 				beyond := int64(1)
-				for key, s := range all {
-					if len(s.value) > 150 {
-						delete(all, key)
-						beyond++
-					}
-				}
 				e = reopen(t, path, Options{Now: c.now, MaxBytes: limit, MaxKey: 12, MaxValue: 150})
 				if a := e.Attachment(); a.TooLarge != beyond || a.Entries != int64(len(all)) || a.NoRoom != 0 {
 					t.Errorf("found %+v, want %d entries and %d too large", a, len(all), beyond)

@@ -186,7 +186,7 @@ func (t *Txn) offer(id uint64, key []byte, typ Type, value []byte, deadline int6
 	if result == WindowClosed {
 		return result, nil
 	}
-	w, err := t.copyOf(key, typ, value, deadline)
+	w, err := t.foreignCopyOf(key, typ, value, deadline)
 	switch {
 	case err != nil || result == Touched:
 		return Touched, err

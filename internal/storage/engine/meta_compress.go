@@ -180,7 +180,7 @@ func (c *conversion) adoptDictionaries(kept []keptDictionary) {
 func (c *conversion) carryCompressed(b *batch, a *Arrival) bool {
 	e := c.e
 	id, size, packed := parseCompressed(a.Value)
-	if e.tooLarge(len(a.Key), a.Type, size) != nil {
+	if e.checkStored(len(a.Key), size) != nil {
 		e.found.TooLarge++
 		return false
 	}

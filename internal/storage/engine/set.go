@@ -118,15 +118,34 @@ func (t *Txn) putAnySize(by origin, key []byte, typ Type, value []byte, deadline
 	return err
 }
 
-// copyOf begins the write of a value that belongs to another holder: an owner, a linked cluster or
-// an old cache.
+// foreignCopyOf is copyOf for a value from a linked cluster or an old cache, which is new to this cluster.
+func (t *Txn) foreignCopyOf(key []byte, typ Type, value []byte, deadline int64) (write, error) {
+	w, err := t.copyOf(key, typ, value, deadline)
+	if err != nil {
+		return w, err
+	}
+
+	return w, t.s.e.checkSizes(key, typ, value)
+}
+
+// copyOf begins the write of a value that belongs to another holder.
 func (t *Txn) copyOf(key []byte, typ Type, value []byte, deadline int64) (write, error) {
 	w := write{mutation: t.mutation(byNode, EventWrite, key)}
 	w.typ, w.value, w.deadline, w.now = typ, value, deadline, t.Now()
 	if typ >= typeCompressed {
 		return w, errs.ErrWrongType
 	}
-	return w, t.s.e.checkSizes(key, typ, value)
+	return w, t.s.e.checkStored(len(key), len(value))
+}
+
+// checkStored is checkSizes for an entry that a member or a warm file has. MaxValue may have been higher when a
+// client wrote it, and does not bind it any more.
+func (e *Engine) checkStored(key, value int) error {
+	if value > maxValueLimit {
+		return fmt.Errorf("value is %d bytes, limit %d: %w", value, maxValueLimit, errs.ErrTooLarge)
+	}
+
+	return e.tooLarge(key, TypeString, 0)
 }
 
 // checkSizes refuses a key or value that is above its limit.

@@ -7,7 +7,7 @@ import (
 
 // Release 46a1007 refuses a whole warm file for one paged string, and a single node has nobody to get its
 // keys back from. So the strings that this release can hold are saved in chains, as it stores them.
-// Their next edit gives them pages again, and so does a lower MaxValue (string_unflatten.go).
+// Their next edit gives them pages again.
 
 // flattenStrings turns the paged strings of a closed engine into chains, until stop is closed. It does
 // nothing if the file needs latestVersion anyway.
@@ -24,10 +24,6 @@ func (e *Engine) flattenStrings(stop <-chan struct{}, steps *atomic.Int64) {
 	}
 	if longest > e.MaxValue() || dictionaries.needed() {
 		return
-	}
-
-	if e.flattened == nil {
-		e.flattened = map[flatName]bool{}
 	}
 
 	var buffer []byte
@@ -82,7 +78,6 @@ func (s *shard) flatten(k keyCopy, buffer *[]byte) bool {
 	e.used.Add(need)
 	s.build(&w, blocks, 1) // the record of a chain fits into any block
 	s.append(&w, old)
-	e.flattened[flatName{e.swaps.Load().dbOf(k.tag), k.slot, string(k.key)}] = true
 
 	return true
 }

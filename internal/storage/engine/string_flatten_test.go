@@ -59,7 +59,7 @@ func TestOnePagedStringEmptiesANodeInARollback(t *testing.T) {
 	}
 }
 
-func TestLowerMaxValueDropsAFlattenedBitmap(t *testing.T) {
+func TestAFlattenedBitmapOutlastsALowerMaxValue(t *testing.T) {
 	slowUnderRace(t)
 	const db = 3
 	content := make([]byte, 375_001)
@@ -86,18 +86,17 @@ func TestLowerMaxValueDropsAFlattenedBitmap(t *testing.T) {
 					keys++
 				}
 				mustClose(t, e)
-				mustClose(t, reopen(t, path, o)) // a process that never edits it must pass its name on
 
 				o.MaxBytes = limit
 				o.MaxValue = DefaultMaxValue
 				e = reopen(t, path, o)
 				verifyAll(t, e)
-				if a := e.Attachment(); a.Entries != int64(keys) || a.TooLarge != 1 || a.NoRoom != 0 {
-					t.Errorf("want %d entries, and one too large: %+v", keys, a)
+				if a := e.Attachment(); a.Entries != int64(keys+1) || a.TooLarge+a.NoRoom != 0 {
+					t.Errorf("want %d entries, and none dropped: %+v", keys+1, a)
 				}
 				hold(e, slotFor(0), func(tx *Txn) {
 					tx.Select(db)
-					if it, _ := tx.Get(keyFor(0)); !it.Paged || !bytes.Equal(it.Value, content) || it.Deadline != deadline {
+					if it, _ := tx.Get(keyFor(0)); !bytes.Equal(it.Value, content) || it.Deadline != deadline {
 						t.Errorf("the bitmap has %d bytes, pages: %v, deadline %d", len(it.Value), it.Paged, it.Deadline)
 					}
 				})

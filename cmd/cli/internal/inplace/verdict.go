@@ -152,8 +152,5 @@ func (q *question) cautions(c *config.Config, users *acl.Users) (all []string) {
 		all = append(all, fmt.Sprintf("max-memory was %s at the start and would be %s: the entries may have to be converted, "+
 			"and clients then wait for seconds per million keys", setting.FormatSize(q.MaxMemory), setting.FormatSize(c.Options.MaxMemory)))
 	}
-	if c.Options.MaxValue < q.MaxValue {
-		all = append(all, "max-value would fall to "+valueOf(c, "max-value")+": larger values are dropped")
-	}
 	return all
 }
