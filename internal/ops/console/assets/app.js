@@ -1206,7 +1206,7 @@ Slots move in steps and their keys follow. Without a data directory, the weight 
 The node hands over its slots and keys, leaves the cluster and exits. A supervisor may start it again.
 These slots stay on this node, whatever the weights are. Their keys follow.
 These slots go back to where the ring puts them. Their keys follow.
-All nodes stop moving keys at once. Requests still fetch the keys they need, so the database feels nothing at first. Keys that have not moved after ten minutes are dropped.
+All nodes stop moving keys at once. Requests still fetch the keys they need, so the database feels nothing at first. A node resumes by itself once keys have waited for eight minutes.
 All nodes go on moving keys at once. The database feels nothing.
 The rate holds on each node until it restarts. Requests still fetch the keys they need, so the database feels nothing.
 The remedy applies until the key is no longer hot.
@@ -1849,7 +1849,7 @@ slow 需要搭配更短的 collapse，例如 collapse=500ms slow=5s。
 该节点将移交槽和键，离开集群并退出。进程管理器可能会再次启动它。
 这些槽将固定在该节点上，不受权重影响。键随之移动。
 这些槽将回到哈希环分配的节点。键随之移动。
-所有节点立即停止迁移。请求仍会取回所需的键，数据库暂时不受影响。十分钟后仍未迁移的键将被丢弃。
+所有节点立即停止迁移。请求仍会取回所需的键，数据库暂时不受影响。键等待八分钟后，节点会自动恢复迁移。
 所有节点立即继续迁移，数据库不受影响。
 该速率在各节点重启前有效。请求仍会取回所需的键，数据库不受影响。
 缓解措施将持续到该键不再是热点。
