@@ -52,7 +52,7 @@ func (s *sources) translateRedis(in Input) (faults Faults) {
 		where := set.From.Where
 		g := given{key: lookup(set.Key), text: set.Value, where: where, from: cmp.Or(Origin(where), RedisDefault), directive: set.From.Name}
 		switch {
-		case (set.Key == "data-dir") && (set.From.Layer == redisconf.Default):
+		case (set.Key == "data-dir") && (where == ""):
 			g.from = Default // that of every server, with or without Redis's defaults
 			s.defaults = append(s.defaults, g)
 		case set.From.Layer == redisconf.Default:
