@@ -18,7 +18,7 @@ const (
 	binary  = "../bin/ringcache"
 	speedup = 30 // divides every duration in the rules
 
-	unsharded = "--placement unsharded --profile production --replicas 2"
+	unsharded = "--placement unsharded --replicas 2"
 )
 
 // drills cause the fault of each alert.

@@ -117,9 +117,8 @@ func TestUpdateThatIsTakenBackLeavesTheOldKeys(t *testing.T) {
 				old.store(t, "old")
 				update := mustStartContainer(t, flags...)
 
-				// Only a directory that somebody has asked for may fail a stop.
-				if err := update.stop(); (err != nil) != (flags != nil) {
-					t.Errorf("the stop of the update: %v", err)
+				if update.stop() == nil {
+					t.Error("want the stop of the update to fail, since it cannot save its keys")
 				}
 				contains(t, update.log.String(), "the entries are lost", "another process has the file")
 
