@@ -249,8 +249,8 @@ See docs/operate/operations.md.`,
 	cmd.AddCommand(newMigrateWatch(), order(&cobra.Command{
 		Use: "pause", Short: "Pause the transfer of keys", Args: cobra.NoArgs, Example: "  ringcache migrate pause",
 		Long: `Pause the transfer of keys on all members, until you resume it or a node restarts.
-Requests still fetch the keys that they need. Keys that have not moved after ten minutes
-are dropped. Joins and weight changes take no further steps meanwhile.`,
+Requests still fetch the keys that they need. A node resumes by itself once keys have waited for
+eight minutes. Joins and weight changes take no further steps meanwhile.`,
 	}, "MIGRATE PAUSE", func([]string, string) string { return "paused on all members" }), order(&cobra.Command{
 		Use: "resume", Short: "Resume the transfer of keys", Args: cobra.NoArgs, Example: "  ringcache migrate resume",
 		Long: `Resume the transfer of keys on all members.`,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -197,7 +198,7 @@ func TestFlushEmptiesOneClusterNotTwo(t *testing.T) {
 func TestOnlyANodeThatDiesUnheardAgesItsSlots(t *testing.T) {
 	for _, unheard := range []bool{false, true} {
 		story(t, func(w *world) {
-			east, west := w.pair(2, 1)
+			east, west := w.pair(2, 1, func(o *node.Options) { o.Replicas = setting.NoReplicas })
 			var dying, others []string
 			for _, k := range shared(east, west, "k", 400) {
 				if east.owner(k) == east.Get("east2").Node {

@@ -60,10 +60,10 @@ func (l *clusterLink) comparisonWaits(tx *engine.Txn, name []byte) bool {
 	return q.waiting(dbkey.AppendUnless(nil, name, digestOf(it.Type, it.Value)))
 }
 
-// countUnconditional returns how many names are no comparisons.
+// countUnconditional returns how many names are neither comparisons nor the message of a takeover.
 func countUnconditional(names packed) (count int64) {
 	for name := range names.all() {
-		if _, _, isComparison := dbkey.SplitUnless(name); !isComparison {
+		if _, _, isComparison := dbkey.SplitUnless(name); !isComparison && (messageIn(name) != takenOver) {
 			count++
 		}
 	}

@@ -6,18 +6,11 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // forgotten is how long it takes until a link remembers none of the keys that it has carried.
 const forgotten = 65 * time.Second
-
-func withReplicas(o *node.Options) {
-	o.Replicas = 1
-	o.AfterCrash = setting.AfterCrashKeep
-	o.KeyClasses = []string{"sessions high session:*"}
-}
 
 // ownedBy returns those keys that a node serves.
 func (s *site) ownedBy(i int, keys []string) []string {
@@ -39,7 +32,7 @@ func crashUnreplicated(w *world, east *site, change func()) {
 
 func TestATakeoverBringsNoOldValueBackToEitherCluster(t *testing.T) {
 	story(t, func(w *world) {
-		east, west := w.pair(2, 1, withReplicas)
+		east, west := w.pair(2, 1)
 		list := func(prefix string) []string { return east.ownedBy(2, shared(east, west, prefix, 100)) }
 		untouched := list("untouched:")
 		deletedWest := slices.Concat(list("west:"), list("session:west:"))
@@ -68,7 +61,7 @@ func TestATakeoverBringsNoOldValueBackToEitherCluster(t *testing.T) {
 
 func TestATakeoverAgesWhatTheTwinNeverHeardOf(t *testing.T) {
 	story(t, func(w *world) {
-		east, west := w.pair(2, 1, withReplicas)
+		east, west := w.pair(2, 1)
 		deleted := east.ownedBy(2, shared(east, west, "k", 100))
 		pass(forgotten)
 
@@ -90,7 +83,7 @@ func TestATakeoverEndsNoSessionInEitherCluster(t *testing.T) {
 	for name, linkBytes := range map[string]option{"with values": func(*node.Options) {}, "without values": invalidationsOnly} {
 		t.Run(name, func(t *testing.T) {
 			story(t, func(w *world) {
-				east, west := w.pair(2, 1, withReplicas, linkBytes)
+				east, west := w.pair(2, 1, linkBytes)
 				sites := []*site{east, west}
 				for _, s := range sites {
 					s.set("in", time.Hour, slices.Concat(keys("session:"+s.name, 50), keys("undeclared:"+s.name, 50))...)
@@ -123,7 +116,7 @@ func TestATakeoverEndsNoSessionInEitherCluster(t *testing.T) {
 
 func TestCopiesAgeIfTheTwinCannotNameItsRecentChanges(t *testing.T) {
 	story(t, func(w *world) {
-		east, west := w.pair(2, 1, withReplicas)
+		east, west := w.pair(2, 1)
 		untouched := east.ownedBy(2, shared(east, west, "untouched:", 100))
 		purged := east.ownedBy(2, shared(east, west, "purged:", 100))
 		sessions := keys("session:", 50)
@@ -147,7 +140,7 @@ func TestCopiesAgeIfTheTwinCannotNameItsRecentChanges(t *testing.T) {
 
 func TestValuesThatCopiesGaveDuringASplitAreTakenBack(t *testing.T) {
 	story(t, func(w *world) {
-		east, west := w.pair(2, 1, withReplicas)
+		east, west := w.pair(2, 1)
 		deleted := east.ownedBy(2, shared(east, west, "k", 100))
 		pass(forgotten)
 
@@ -177,7 +170,7 @@ func TestValuesThatCopiesGaveDuringASplitAreTakenBack(t *testing.T) {
 
 func TestARestartWithReplicasAgesNothingAtTheTwin(t *testing.T) {
 	story(t, func(w *world) {
-		east, west := w.pair(2, 1, withReplicas, w.withDisk())
+		east, west := w.pair(2, 1, w.withDisk())
 		all := shared(east, west, "k", 200)
 		pass(forgotten)
 

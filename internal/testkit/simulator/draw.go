@@ -110,7 +110,6 @@ func (d *author) setUp() {
 	d.sites = []string{eastNames}
 	if d.chance(20) {
 		d.sites = []string{eastNames[:4], westNames}
-		d.script[0].Options["after-crash"] = "fade"
 	}
 	d.dirs, d.full = pick(d, []int{0, 50, 100, 100, 100}), d.chance(25)
 	unequal, memory := d.chance(20), d.memory()

@@ -219,9 +219,7 @@ func (d *author) addPressure() {
 // addClients goes through a finished script. It chooses what becomes of copies, has clients renew
 // keys, and keeps them busy while nodes come and go.
 func (d *author) addClients() {
-	if len(d.sites) == 1 { // linked clusters have no choice
-		d.script[0].Options["after-crash"] = pick(d, []string{"keep", "fade"})
-	}
+	d.script[0].Options["after-crash"] = pick(d, []string{"keep", "fade"})
 
 	acts := d.script
 	d.script = nil
