@@ -24,7 +24,7 @@ func TestGoZerosBloomFilterHasNoFalseNegative(t *testing.T) {
 	}
 
 	// A node's slots follow from its address, so a first visit shows which keys its join will move.
-	flags := []string{"--replicas", "1", "--max-memory", "256mb", "--join-steps", "2"}
+	flags := []string{"--max-memory", "256mb", "--join-steps", "2"}
 	nodes := startCluster(t, 3, flags...)
 	owner := nodes.procs[2]
 	tag := tagOwnedBy(t, owner.Addr)

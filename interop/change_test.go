@@ -125,17 +125,16 @@ func owners(t *testing.T, f *cluster) map[int]string {
 	return o
 }
 
-// With the settings for production a read waits for its key, so none may miss on any machine.
-// TestReadsInAJoinDoNotMiss in clustertest has the defaults, in virtual time.
+// A read waits for its key, so none may miss on any machine.
+// TestReadsInAJoinDoNotMiss in clustertest does the same in virtual time.
 func TestJoinDisturbsOnlyTheMovedShare(t *testing.T) {
 	for i, name := range []string{"go-redis", "rueidis"} {
 		t.Run(name, func(t *testing.T) {
-			production := []string{"--replicas=1", "--after-crash=keep"}
-			f := startCluster(t, 3, production...)
+			f := startCluster(t, 3)
 			w := startWatch(t, stores(t, f)[i])
 			w.onlyReads.Store(true)
 			before := owners(t, f)
-			f.add(production...)
+			f.add()
 			took := f.settled()
 			w.untilQuiet(t, f)
 			after := owners(t, f)

@@ -16,7 +16,7 @@ import (
 func TestIORedisRepeatedTimedOutWritesOverNewerOnes(t *testing.T) {
 	t.Parallel()
 	module := ioredis(t)
-	f := startCluster(t, 3, "--profile", "production", "--cluster-secret", strings.Repeat("ab", 32))
+	f := startCluster(t, 3, "--cluster-secret", strings.Repeat("ab", 32))
 	seed := f.procs[0].Addr
 	frozen := f.procs[2]
 

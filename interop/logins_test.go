@@ -35,7 +35,7 @@ func tryLogins(t *testing.T) {
 			}
 		})
 		t.Run(name+" control", func(t *testing.T) {
-			if loginsAfterCrash(t, site.driver, "--key-classes=", "--policy", "lru") == siteUsers {
+			if loginsAfterCrash(t, site.driver, "--key-classes=sessions off", "--policy", "lru") == siteUsers {
 				t.Error("the trial is too easy: LRU keeps every login without a class")
 			}
 		})
@@ -45,8 +45,8 @@ func tryLogins(t *testing.T) {
 // loginsAfterCrash returns how many idle users are still logged in when the memory has turned over,
 // a node has been killed, and the memory has turned over again.
 func loginsAfterCrash(t *testing.T, driver string, flags ...string) int {
-	f := startCluster(t, 3, append([]string{"--profile", "production", "--max-memory", "16mb"}, flags...)...)
-	proxy := startProxy(t, freeAddr(t), f, "--profile", "production", "--timeout", "1m").Addr
+	f := startCluster(t, 3, append([]string{"--max-memory", "16mb"}, flags...)...)
+	proxy := startProxy(t, freeAddr(t), f, "--timeout", "1m").Addr
 
 	turnOver(t, proxy, "before")
 	cookies := runSite(t, fmt.Sprintf("LOG_IN=%d %s", siteUsers, driver), proxy, "")

@@ -41,7 +41,7 @@ func TestLoginsAreLostWhileAllNodesStart(t *testing.T) {
 	needs(t, "php", "--ri", "redis")
 
 	r := newReboots(t)
-	proxy := startProxy(t, freeAddr(t), r.cluster, "--profile", "production").Addr
+	proxy := startProxy(t, freeAddr(t), r.cluster).Addr
 	stock := startDjango(t, "stock Django", proxy, "django.contrib.sessions.backends.cache")
 	careful := []*webSite{startDjango(t, "Django as in the manual", proxy, "sessions"), startPHP(t, proxy)}
 	r.logIn(append(careful, stock)...)

@@ -11,7 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-var unshardedFlags = []string{"--placement", "unsharded", "--replicas", "2", "--after-crash", "keep"}
+var unshardedFlags = []string{"--placement", "unsharded", "--replicas", "2"}
 
 // ownerOfSlot returns the primary, if the cluster is unsharded.
 func (f *cluster) ownerOfSlot(slot int) *proc.Process {

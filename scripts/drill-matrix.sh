@@ -66,7 +66,7 @@ set_busy() {
 	local flags="--busy 3 --nice 7 --keys 200000 --zipf 0.5 --rate 3000 --clients 1"
 	flags+=" --before 3s --duration 5s --bin 2500 --timeout 250ms --max-median 20ms"
 	echo "busy-leave --scenario leave $flags"
-	echo "busy-join --scenario join --replicas 1 $flags"
+	echo "busy-join --scenario join $flags"
 }
 
 drill() {

@@ -117,7 +117,7 @@ type fullCluster struct {
 }
 
 func (o fullOptions) start(ctx context.Context, p servers.Product, memory int64) (*fullCluster, error) {
-	layout := machines.Layout{Machines: fullMachines, Replicas: 1, Memory: memory, Flags: []string{"--profile", "production"}}
+	layout := machines.Layout{Machines: fullMachines, Replicas: 1, Memory: memory}
 	if p.Kind != servers.Ring {
 		layout.Flags = []string{"--cluster-node-timeout", "3000", "--maxmemory-samples", "10"}
 	}

@@ -74,9 +74,6 @@ func (o options) measure(ctx context.Context, l load) ([][]cost, error) {
 func (l load) start(ctx context.Context, p servers.Product) (s *subject, err error) {
 	s = new(subject)
 	layout := machines.Layout{Machines: l.nodes, Replicas: l.replicas, Memory: roomyMiB << 20}
-	if p.Kind == servers.Ring {
-		layout.Flags = []string{"--after-crash", "keep"}
-	}
 
 	if l.nodes > 1 {
 		s.Cache, err = p.StartCluster(ctx, layout)

@@ -98,7 +98,7 @@ func TestRestartInPlaceUnderLoad(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { restartUnderLoad(t, respclient.Options{}, nil) })
 
 	t.Run("shared memory, replicas, gossip over TCP", func(t *testing.T) {
-		restartUnderLoad(t, respclient.Options{}, nil, "warm-dir: "+warmDirs(t)["memory"], "replicas: 1", "gossip-tcp: true")
+		restartUnderLoad(t, respclient.Options{}, nil, "warm-dir: "+warmDirs(t)["memory"], "gossip-tcp: true")
 	})
 
 	t.Run("TLS, password, kept copies", func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestRestartInPlaceUnderLoad(t *testing.T) {
 
 		restartUnderLoad(t, respclient.Options{Dialer: dial, Password: "sesame"},
 			[]string{"--tls", "--tls-ca", a.ca, "--tls-cert", cert, "--tls-key", key, "--password", "sesame"},
-			"tls-ca: "+a.ca, "tls-cert: "+cert, "tls-key: "+key, "password: sesame", "replicas: 1", "after-crash: keep")
+			"tls-ca: "+a.ca, "tls-cert: "+cert, "tls-key: "+key, "password: sesame")
 	})
 }
 
@@ -170,12 +170,12 @@ func restartUnderLoad(t *testing.T, options respclient.Options, flags []string, 
 func TestRestartWithAHandoverKeepsTheSlotsServed(t *testing.T) {
 	const keys = 200
 	base := freePorts(t, 2)
-	stays := newInstalled(t, base, "profile: production").start()
+	stays := newInstalled(t, base).start()
 	if text := stays.restart(exitOK, "--check"); strings.Contains(text, "hands its slots") {
 		t.Errorf("a lone node: %s", text)
 	}
 
-	leaves := newInstalled(t, base+1, "profile: production", "join-steps: 1", "seeds: "+stays.addr).start()
+	leaves := newInstalled(t, base+1, "join-steps: 1", "seeds: "+stays.addr).start()
 	clusterCmd(t, stays.addr, "wait", "--replicated", "--nodes", "2")
 	c := &pinnedClient{addr: leaves.addr}
 	c.fill(keys)

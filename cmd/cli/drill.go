@@ -88,7 +88,7 @@ func (f *drillFlags) add(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.scenarios, "scenario", []string{"join"}, "scenarios to run in turn; or all (on one cluster) or twins (on two)")
 	flags.StringSliceVar(&f.targets, "target", []string{drill.TargetRing}, "what to drill: "+strings.Join(drill.Targets(), ", "))
 	flags.IntVar(&f.o.Nodes, "nodes", 3, fmt.Sprintf("nodes at the start (1 to %d)", drill.MaxNodes))
-	flags.IntVar(&f.o.Replicas, "replicas", 0, "replicas of each slot (0 to 2)")
+	flags.IntVar(&f.o.Replicas, "replicas", 1, "replicas of each slot (0 to 2), on the targets that have any")
 	flags.BoolVar(&f.o.Lazy, "lazy", false, "keys move only when a request needs them; a join takes two thirds of --duration")
 	flags.BoolVar(&f.o.Full, "full", false, "fill the nodes with kept keys until each evicts, and give them warm files; 64mb and values of 4 KiB by default")
 	flags.StringVar(&f.o.MaxMemory, "max-memory", "256mb", "memory limit of each node")
@@ -188,7 +188,9 @@ func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 
 // leaveDefaults lets each scenario choose what the user has not.
 func (f *drillFlags) leaveDefaults(cmd *cobra.Command) {
-	for name, zero := range map[string]string{"reads": "0", "ttl": "0", "value": "0", "max-memory": ""} {
+	f.o.NoReplicas = f.o.Replicas == 0
+
+	for name, zero := range map[string]string{"replicas": "0", "reads": "0", "ttl": "0", "value": "0", "max-memory": ""} {
 		if flag := cmd.Flags().Lookup(name); !flag.Changed {
 			_ = flag.Value.Set(zero) // valid for its type
 		}

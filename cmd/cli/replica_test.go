@@ -30,7 +30,7 @@ func TestServeReplicas(t *testing.T) {
 	var nodes []*process
 	for i := range 3 {
 		addrs = append(addrs, devAddr(base+i))
-		args := []string{"serve", "--addr", addrs[i], "--max-memory", "32mb", "--replicas", "1", "--seeds", addrs[0]}
+		args := []string{"serve", "--addr", addrs[i], "--max-memory", "32mb", "--seeds", addrs[0]}
 		nodes = append(nodes, start(t, command(t, nil, args...)))
 	}
 	defer func() {

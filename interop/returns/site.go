@@ -104,7 +104,7 @@ func (s *site) close() {
 	s.Close()
 }
 
-// open gives locks and counters a class beside the profile's class of sessions, and starts the proxies.
+// open gives locks and counters a class beside the stock class of sessions, and starts the proxies.
 func (s *site) open(ctx context.Context, o *options) error {
 	if err := s.awaitReplicated(ctx); err != nil {
 		return err

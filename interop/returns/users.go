@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	sessionPrefix   = "sess:" // a name that the profile protects
+	sessionPrefix   = "sess:" // a name that the stock class protects
 	lockPrefix      = "lock:"
 	counterPrefix   = "count:"
 	sessionsPerLock = 10

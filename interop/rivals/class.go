@@ -11,7 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/testkit/machines"
 )
 
-// The profile promises to keep the most recently used sessions, up to a quota on each node. This file sets that
+// The stock class promises to keep the most recently used sessions, up to a quota on each node. This file sets that
 // quota as an operator would, and tells from the application's own requests which logins it covers.
 
 // loginPrefixes are the stock ones of PHP, Django, Rails, express-session and Spring Session.

@@ -43,7 +43,7 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	o := &options{binaries: map[string]*string{
 		ringcache: flags.String(ringcache, "ringcache", "the executable of ring-cache"),
 		valkey:    flags.String(valkey, "valkey-server", "the executable of Valkey"),
-		earlier:   flags.String(earlier, "", "another executable of ring-cache, which also runs, without the profile"),
+		earlier:   flags.String(earlier, "", "another executable of ring-cache, which also runs, without the production files"),
 	}}
 	o.binaries[production] = o.binaries[ringcache]
 	only := flags.String("only", "", "run only these, a list of "+strings.Join(products, ", "))

@@ -8,7 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/testkit/published"
 )
 
-var labels = map[string]string{ringcache: "ring-cache", production: "ring-cache with the profile", earlier: "earlier ring-cache", valkey: "Valkey"}
+var labels = map[string]string{ringcache: "ring-cache", production: "ring-cache, production files", earlier: "earlier ring-cache", valkey: "Valkey"}
 
 // comparison is the results of one setting, in the order of products.
 type comparison []*result

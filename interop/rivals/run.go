@@ -129,8 +129,6 @@ func (r *run) startCluster(ctx context.Context) (*machines.Cluster, error) {
 	if r.result.Product == production {
 		layout.Files = r.files
 		layout.Flags = r.profileFlags()
-	} else if r.Replicas > 0 {
-		layout.Flags = []string{"--after-crash", "keep"}
 	}
 	if r.compresses() {
 		layout.Flags = append(layout.Flags, "--compress", "row:*")

@@ -44,7 +44,7 @@ const (
 	firstSeed = 201
 
 	// The sizes are fixed, so that the median of several seeds means something.
-	// Large values turn the memory over quickly. The sessions have a name that the profile knows, so it needs no further flag.
+	// Large values turn the memory over quickly. The sessions have a name that the stock class knows, so it needs no further flag.
 	webShop = "-row-size 4000 -zipf 0.9 -writes 10 -login-prefix sess: -locks 200 -skip-after -watch 2s "
 	// An event's period is at least leadIn and -least, and so as long as -peace and poolWindow.
 	realSize = webShop + "-memory 1024 -logins 32000 -rate 2000 -fits 50 -warm 400000 -turnover -rewarm -peace 25s -least 24s -away 10s "
@@ -53,7 +53,7 @@ const (
 	// beside its max-memory counts less on a large machine.
 	equalWhenSmall = "-valkey-factor 1.08"
 	equalWhenLarge = "-valkey-factor 1"
-	// The profile sits out a silence of 3 s too. Ten samples bring eviction close to true LRU or LFU.
+	// ring-cache sits out a silence of 3 s too. Ten samples bring eviction close to true LRU or LFU.
 	bestValkey = "--cluster-node-timeout 3000 --cluster-allow-reads-when-down yes --maxmemory-samples 10"
 )
 

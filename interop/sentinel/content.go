@@ -27,7 +27,7 @@ const (
 
 func rowKey(number int) string { return "row:" + strconv.Itoa(number) }
 
-// sessionKey has a prefix that the production profile protects.
+// sessionKey has a prefix that the stock class protects.
 func sessionKey(number int) string { return "session:" + strconv.Itoa(number) }
 
 // content is what has been put into a site.

@@ -26,7 +26,7 @@ type cluster struct {
 
 func startCluster(ctx context.Context, binary string) (*cluster, error) {
 	group, err := processes.New(processes.Options{Binary: binary, Name: fmt.Sprint("shortlink-", os.Getpid()), Args: []string{
-		"--profile", "production", "--max-memory", "128mb", "--loops", "1", "--join-steps", "1", "--admin", "127.0.0.1:0",
+		"--max-memory", "128mb", "--loops", "1", "--join-steps", "1", "--admin", "127.0.0.1:0",
 		"--hotkey-rules", "link:* auto reads=1000", // a third of the default, for slow machines
 	}})
 	if err != nil {

@@ -171,7 +171,7 @@ func (in *installation) start(i int) {
 	}
 
 	var err error
-	args = append(args, "--profile", "production", "--addr", in.addrs[i])
+	args = append(args, "--addr", in.addrs[i])
 	in.procs[i], err = in.group.Start(in.t.Context(), proc.Spec{Binary: binarytest.Path(in.t), Addr: in.addrs[i], Args: args})
 	check(in.t, err)
 }

@@ -43,10 +43,11 @@ type Options struct {
 	Binary   string // the ringcache executable; required but for TargetRedis
 	From     string // the executable that the scenario upgrade begins with
 
-	Nodes     int      // at the start; default 3
-	Replicas  int      // copies of every slot beside the owner's
-	MaxMemory string   // of each node; default "256mb"
-	Args      []string // further arguments of `ringcache serve`
+	Nodes      int      // at the start; default 3
+	Replicas   int      // copies of every slot beside the owner's; default 1, on the targets that have any
+	NoReplicas bool     // keeps Replicas at 0
+	MaxMemory  string   // of each node; default "256mb"
+	Args       []string // further arguments of `ringcache serve`
 	// Lazy: keys move only when a request needs them, and the steps of a join take two
 	// thirds of Duration.
 	Lazy bool
@@ -137,6 +138,9 @@ func (o *Options) setDefaults() error {
 	or(&o.Workers, min(maxWorkers, max(8, int(o.Rate*2*o.Timeout.Seconds()))))
 	or(&o.Before, 2*o.bin())
 	or(&o.Faults, scenarios[o.Scenario].faults)
+	if !o.NoReplicas && ((o.Target == TargetRing) || (o.Target == TargetRedis)) {
+		or(&o.Replicas, 1)
+	}
 	if o.Full && o.Kept == 0 {
 		kept, err := o.keysToFill()
 		if err != nil {

@@ -68,7 +68,7 @@ func (s *ringSystem) launch(ctx context.Context, n node, seeds []string, more ..
 	if !s.o.Full { // where the others have room, keys must survive by moving alone
 		args = append(args, "--warm-dir", "off")
 	}
-	if s.o.Replicas > 0 {
+	if s.o.Replicas != 1 {
 		args = append(args, "--replicas", strconv.Itoa(s.o.Replicas))
 	}
 	if s.o.Lazy {

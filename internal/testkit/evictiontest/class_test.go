@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The profile promises to keep the most recently used sessions, up to a quota. This file tells from the load alone
+// A key class promises to keep the most recently used sessions, up to a quota. This file tells from the load alone
 // which logins that covers, and sets the quota as an operator would.
 
 func (h habit) prefix() string {
@@ -67,7 +67,7 @@ func (s sums) upTo(place int) (sum int64) {
 	return sum
 }
 
-// profileFlags follows "Keys that must stay" in the manual. It states a class if the profile's lacks the prefix,
+// profileFlags follows "Keys that must stay" in the manual. It states a class if the stock one lacks the prefix,
 // or room for the deepest login and a quarter more.
 func (l *load) profileFlags(deepest int64) []string {
 	// In % of the memory.
@@ -76,7 +76,7 @@ func (l *load) profileFlags(deepest int64) []string {
 		largestQuota = 60
 	)
 
-	flags := []string{"--profile", "production"}
+	var flags []string
 	class := "sessions high " + l.sessions.prefix() + "*"
 
 	if quota := 1 + 125*deepest/l.memory; quota > defaultQuota {

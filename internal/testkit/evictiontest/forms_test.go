@@ -50,7 +50,7 @@ type habit struct {
 	watched bool   // a watchdog asks for the lock while it is held
 
 	fields    int  // bytes of a session's hash beside the value
-	ownPrefix bool // a session's prefix depends on the application, so the profile cannot know it
+	ownPrefix bool // a session's prefix depends on the application, so the stock class cannot know it
 }
 
 // create is the first use of a key.

@@ -86,7 +86,7 @@ func (o ringOperator) withoutFile(n node) []string {
 	if !l.Networked {
 		flags = append(flags, "--source-addr", o.m.set.host)
 	}
-	if l.Replicas > 0 {
+	if (l.Replicas != 1) && !l.Single {
 		flags = append(flags, "--replicas", strconv.Itoa(l.Replicas))
 	}
 

@@ -53,11 +53,7 @@ func Markdown() string {
 		if k.UnlessSame != "" {
 			b.WriteString("- must be the same on all nodes\n")
 		}
-		example := "`" + k.Name + ": " + k.Example + "`"
-		if k.Name == "replicas" { // by itself it gives copies that fade, which few expect
-			example += " with `after-crash: keep`"
-		}
-		row("example", example)
+		row("example", "`" + k.Name + ": " + k.Example + "`")
 	}
 	return b.String()
 }
@@ -67,7 +63,7 @@ const docsHead = `# Configuration
 <!-- Written by make docs from cmd/cli/internal/config; a test keeps it current. -->
 
 A value comes from a flag, else from the environment, else from the YAML file
-(` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from the [profile](profile.md), else from its default. The names are the
+(` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from its default. The names are the
 same everywhere: ` + "`max-memory`" + ` in YAML, ` + "`--max-memory`" + ` as a flag,
 ` + "`RINGCACHE_MAX_MEMORY`" + ` as a variable. A node or proxy logs a warning when a variable
 overrides a value of the file. Commands that connect have

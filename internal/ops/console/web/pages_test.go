@@ -356,7 +356,7 @@ func (b tab) download(button string) (path string) {
 }
 
 func TestCopiesAndVersions(t *testing.T) {
-	c := startCluster(t, 2, "--replicas", "1")
+	c := startCluster(t, 2)
 	c.shop(500, 200)
 
 	b := openTab(t)

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAnUnshardedClusterShowsOnePrimaryAndItsMemory(t *testing.T) {
-	c := startCluster(t, 3, "--placement", "unsharded", "--replicas", "1")
+	c := startCluster(t, 3, "--placement", "unsharded")
 	c.shop(2000, 100)
 
 	b := openTab(t)

@@ -5,7 +5,7 @@ PATH=$PWD/installed:$PATH
 secrets
 host=10.0.0.1
 start() {
-    terminal '--addr 10.0.0.4:7001$' 'addr 10.0.0.4' "data-dir data-$1 --admin $1:8500 --profile none --addr $1" deploy/ "$ROOT/deploy/"
+    terminal '--addr 10.0.0.4:7001$' 'addr 10.0.0.4' "data-dir data-$1 --admin $1:8500 --addr $1" deploy/ "$ROOT/deploy/"
 }
 for i in 1 2 3; do start 10.0.0.$i; done
 export RINGCACHE_ADDR=$host:7001
