@@ -80,13 +80,13 @@ func TestFailedSaveWasNotReported(t *testing.T) {
 }
 
 func TestStopThatHandedEverythingOverReportedALoss(t *testing.T) {
-	for _, profile := range []string{"--replicas=0", "--profile=production"} {
+	for _, replicas := range []string{"--replicas=0", "--replicas=1"} {
 		base := freePorts(t, 2)
 		addrs := []string{devAddr(base), devAddr(base + 1)}
 		var nodes []*process
 		for _, addr := range addrs {
 			nodes = append(nodes, start(t, command(t, nil, "serve", "--addr", addr, "--seeds", strings.Join(addrs, ","),
-				"--max-memory", "32mb", "--data-dir", t.TempDir(), profile)))
+				"--max-memory", "32mb", "--data-dir", t.TempDir(), replicas)))
 		}
 		clusterCmd(t, addrs[0], "wait", "--healthy", "--nodes", "2")
 
@@ -99,18 +99,18 @@ func TestStopThatHandedEverythingOverReportedALoss(t *testing.T) {
 		limitFiles(t, nodes[1], 100<<10)
 		_ = nodes[1].cmd.Process.Signal(syscall.SIGTERM)
 		if code := exitCodeOf(nodes[1]); code != exitOK {
-			t.Errorf("%s: the exit code is %d", profile, code)
+			t.Errorf("%s: the exit code is %d", replicas, code)
 		}
 		contains(t, nodes[1].stderr.String(), "WARN", "cannot save the entries; other nodes have them all")
 		if got := call(t, addrs[0], "DBSIZE"); got != ":"+strconv.Itoa(keys) {
-			t.Errorf("%s: the other node has %s keys", profile, got)
+			t.Errorf("%s: the other node has %s keys", replicas, got)
 		}
 
 		// The last node has nobody to hand them to.
 		limitFiles(t, nodes[0], 100<<10)
 		_ = nodes[0].cmd.Process.Signal(syscall.SIGTERM)
 		if code := exitCodeOf(nodes[0]); code != exitFailed {
-			t.Errorf("%s: the last node exits with %d", profile, code)
+			t.Errorf("%s: the last node exits with %d", replicas, code)
 		}
 	}
 }

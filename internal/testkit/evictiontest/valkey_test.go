@@ -21,7 +21,7 @@ const serverNames = "ringcache, production, earlier, lru, lfu"
 var (
 	ringcache = flag.String("ringcache", "", "the absolute path of the binary to compare with Valkey")
 	valkey    = flag.String("valkey", "valkey-server", "Valkey's binary")
-	earlier   = flag.String("earlier", "", "the absolute path of another binary of ring-cache, which also runs, without the profile")
+	earlier   = flag.String("earlier", "", "the absolute path of another binary of ring-cache, which also runs")
 	only      = flag.String("only", "", "run only these servers, a list of "+serverNames)
 	together  = flag.Int("together", 6, "how many loads run at once, each on all servers")
 	scale     = flag.Int("scale", 2, "multiplies memory, keys and requests, so that the servers' fixed costs weigh less")
@@ -63,7 +63,7 @@ func BenchmarkBesideValkey(b *testing.B) {
 
 		o, complete := c.besideValkey(clients)
 		if complete && c.server == "production" && o.ratio() > worstRatio {
-			fmt.Printf("missed limit: misses of seed %d with the profile\n", c.seed)
+			fmt.Printf("missed limit: misses of seed %d with a key class\n", c.seed)
 		}
 		if complete && c.server == "ringcache" {
 			all = append(all, o)
@@ -75,7 +75,7 @@ func BenchmarkBesideValkey(b *testing.B) {
 	}
 }
 
-// publish prints and saves the table of the manual, which is of a node without the profile.
+// publish prints and saves the table of the manual, which is of a node without a key class.
 func publish(b *testing.B, all []outcome) {
 	fmt.Print(table(all))
 	if err := published.SaveRun(table(all)); err != nil {
@@ -143,7 +143,7 @@ func startServer(b *testing.B, server string, l *load, profile []string) string 
 
 	switch server {
 	case "ringcache":
-		return redistest.Start(b, *ringcache, serve...).Addr
+		return redistest.Start(b, *ringcache, append(serve, "--key-classes", "sessions off")...).Addr
 	case "production":
 		return redistest.Start(b, *ringcache, append(serve, profile...)...).Addr
 	case "earlier":
@@ -197,7 +197,7 @@ type client struct {
 	lost   tally
 
 	depths       []int64 // of the load
-	quota        int64   // of the sessions; 0 without the profile
+	quota        int64   // of the sessions; 0 without a key class
 	lostPromised int     // logins within it, also during the warm-up
 
 	conn   *respclient.Exclusive
