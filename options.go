@@ -215,10 +215,7 @@ type Options struct {
 	// Policy is the eviction policy, one of Policies(). The default is "s3fifo", or
 	// "custom" if Eviction is set.
 	Policy string
-	// Classes group keys by prefix for the policy "priority". There are at most
-	// MaxClasses, including the class of all other keys.
-	Classes []Class
-	// Eviction is the program's own eviction policy, instead of Classes. Its methods
+	// Eviction is the program's own eviction policy. Its methods
 	// are called while the cache holds locks. It does not decide which keys keep their replicas:
 	// a crash of a full node can lose its whole share of the keys that the policy keeps. Name
 	// those keys in KeyClasses too.
@@ -297,11 +294,6 @@ type Options struct {
 	// previous owner; by default it goes as fast as the latency of requests allows.
 	// Keys that requests need are fetched at once. They are unrelated to WarmDir.
 	WarmRate, WarmBytes int
-	// MirrorReads, 0 to 100, is accepted and has no effect: a joining node fetches each
-	// key when it is first needed.
-	//
-	// Deprecated: Leave it out.
-	MirrorReads int
 
 	// LinkSecret is shared by all nodes of linked clusters, and opens nothing but the link; see
 	// docs/operate/two-data-centres.md. It has at least MinClusterSecret bytes.
@@ -369,10 +361,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Eviction by classes, and by a policy of the program.
+// Eviction by a policy of the program.
 type (
-	// Class is a group of keys by prefix, with a rank and a quota.
-	Class = eviction.Class
 	// EvictionPolicy decides what leaves when memory is needed.
 	EvictionPolicy = eviction.Policy
 	// EvictionWrite is an entry on its way in, as an EvictionPolicy sees it.

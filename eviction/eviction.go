@@ -1,32 +1,15 @@
-// Package eviction declares the types with which a program controls what leaves a full
-// cache: classes of keys for the policy "priority", and the interface of a custom policy.
-// Both ringcache.Options and local.Options take them. The package contains no code.
+// Package eviction declares the interface of a custom policy, with which a program controls what
+// leaves a full cache. Both ringcache.Options and local.Options take one. The package contains no code.
 //
 // Entries are stored in segments. When memory is needed, the cache picks a segment and
 // decides for each entry in it whether the entry stays.
 package eviction
 
-// Limits of classes.
-const (
-	// MaxClasses is the maximum number of classes, including the default class.
-	MaxClasses = 8
-	// MaxRank bounds Class.Rank in both directions.
-	MaxRank = 100
-)
+// MaxClasses is how many classes a Policy can tell apart.
+const MaxClasses = 8
 
-// Class is a group of keys under the policy "priority". When memory is needed, classes
-// over their quota are evicted first, lowest rank first, and then the other classes in the
-// same order. Within a class, s3fifo decides. A quota is not a cap: a class may use all
-// memory that nobody else needs.
-type Class struct {
-	Prefix string // up to 256 bytes; the longest match wins; "" is the default class
-	Rank   int    // -MaxRank to MaxRank; higher ranks stay longer; keys without a class have 0
-	Quota  int64  // bytes per node or local cache, counted as in ClassStats.Bytes; 0 = none
-}
-
-// ClassStats are the figures of a class.
+// ClassStats are the figures of one of a Policy's classes.
 type ClassStats struct {
-	Class
 	Bytes   int64 // keys, values and overhead of its entries
 	Evicted int64 // entries removed to make room
 }

@@ -101,11 +101,9 @@ func ExampleEvictionPolicy_soonestDeadlineFirst() {
 	// Output: 2000 of 2000 with two hours to go are left
 }
 
-// The policy priority does the first without code.
-func ExampleClass() {
-	cache, err := local.New(local.Options{MaxMemory: 1 << 20, Policy: "priority", Classes: []local.Class{
-		{Prefix: "session:", Rank: 1},
-	}})
+// A key class keeps sessions without any code.
+func ExampleOptions_keyClasses() {
+	cache, err := local.New(local.Options{MaxMemory: 1 << 20, KeyClasses: []string{"logins high session:* quota=20%"}})
 	if err != nil {
 		panic(err)
 	}
@@ -115,6 +113,6 @@ func ExampleClass() {
 		_ = cache.Set(fmt.Appendf(nil, "page:%d", i), make([]byte, 100), 0)
 	}
 	_, ok := cache.Get(nil, []byte("session:42"))
-	fmt.Println(ok, cache.ClassStats()[1].Evicted)
+	fmt.Println(ok, cache.KeyClassStats()[0].Evicted)
 	// Output: true 0
 }

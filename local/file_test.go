@@ -42,3 +42,23 @@ func TestFile(t *testing.T) {
 		}
 	}
 }
+
+func TestEntriesAreFoundAfterAChangeOfMaxMemory(t *testing.T) {
+	const sessions = 1000
+	file := filepath.Join(t.TempDir(), "cache")
+
+	for round, memory := range []int64{4 << 20, 256 << 20, 1 << 20} {
+		c, err := NewCache(Options{MaxMemory: memory, File: file}, Codecs[string, string]{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if round == 0 {
+			store(t, c, "session:", sessions)
+		}
+
+		if left := sessionsLeft(c, sessions); left != sessions {
+			t.Errorf("with %d bytes, %d entries are found, want all %d", memory, left, sessions)
+		}
+		c.Close()
+	}
+}

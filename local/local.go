@@ -23,7 +23,7 @@
 //
 // # Limits
 //
-//   - A cache may forget: nothing that is stored is promised to stay.
+//   - A cache may forget: only the keys of Options.KeyClasses stay, within their quotas.
 //   - A key has at most 64 KiB, a value at most Options.MaxValue bytes.
 //   - Values are bytes: a typed Cache pays for encoding and decoding, and hands
 //     out a new value with every Get.
@@ -41,6 +41,7 @@ import (
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/lib/sleepclock"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -75,10 +76,13 @@ type Options struct {
 	// Policy is the eviction policy, one of Policies(), or "custom" for
 	// Eviction, which is the default where that is given; else DefaultPolicy.
 	Policy string
-	// Classes of keys by prefix, for the policy "priority". At most MaxClasses,
-	// that of the keys of no other class included.
-	Classes []eviction.Class
-	// Eviction is an eviction policy of the program, in place of Classes. Its
+	// KeyClasses name the keys that stay under every policy, within a quota, in the words of the server's
+	// setting key-classes: "logins high session:* cart:* quota=10%". Beyond its quota, the least recently used
+	// keys of a class are ordinary ones. Classes without a quota share 15 % of MaxMemory, and all together
+	// get 60 % at most. There can be 8. In a typed Cache, patterns apply to what the codec makes of a key.
+	// Unlike a node, a Bytes has no class unless it is named here.
+	KeyClasses []string
+	// Eviction is an eviction policy of the program. Its
 	// methods are called under locks of the cache. In a typed Cache keys are
 	// what the codec makes of them.
 	Eviction eviction.Policy
@@ -101,9 +105,7 @@ type Options struct {
 
 // Aliases of the types of package eviction, which documents their fields.
 type (
-	// Class is a group of keys by prefix, with a rank and a quota.
-	Class = eviction.Class
-	// ClassStats are the figures of a class.
+	// ClassStats are the figures of one of an EvictionPolicy's classes.
 	ClassStats = eviction.ClassStats
 	// EvictionPolicy decides what leaves when memory is needed.
 	EvictionPolicy = eviction.Policy
@@ -135,8 +137,7 @@ type Bytes struct {
 }
 
 // New returns a cache, empty but for what it finds in Options.File. It must be
-// closed, which ends the goroutine that removes expired entries. Invalid options are reported all at once, as
-// ErrConfig.
+// closed, which ends the goroutine that removes expired entries. Invalid options are reported as ErrConfig.
 func New(o Options) (*Bytes, error) {
 	if o.MaxMemory == 0 {
 		o.MaxMemory = DefaultMaxMemory
@@ -145,8 +146,14 @@ func New(o Options) (*Bytes, error) {
 	if realTime {
 		o.Now = sleepclock.Start().Millis
 	}
+
+	classes, err := parseKeyClasses(o.KeyClasses)
+	if err != nil {
+		return nil, fmt.Errorf("local: %w: KeyClasses: %w", ErrConfig, err)
+	}
+
 	e, err := engine.New(engine.Options{
-		MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy, Classes: o.Classes, Custom: o.Eviction, Seed: o.Seed, Now: o.Now, File: o.File,
+		MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy, KeyClasses: classes, Custom: o.Eviction, Seed: o.Seed, Now: o.Now, File: o.File,
 		RealTime: realTime,
 	})
 	if err != nil {
@@ -156,6 +163,19 @@ func New(o Options) (*Bytes, error) {
 		e.SetServing(uint16(slot), true)
 	}
 	return &Bytes{e: e}, nil
+}
+
+func parseKeyClasses(lines []string) ([]keyclass.Class, error) {
+	classes, err := keyclass.ParseAll(lines)
+	for _, c := range classes {
+		for _, p := range c.Patterns {
+			if !p.Includes(0) { // it would silently protect nothing
+				return nil, fmt.Errorf("class %q: %.64s names a database, and this cache has none; leave that out", c.Name, p.Explicit())
+			}
+		}
+	}
+
+	return classes, err
 }
 
 // Get appends the value of key to dst and returns it; ok says whether key is

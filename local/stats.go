@@ -37,7 +37,23 @@ func (c *Bytes) Stats() Stats {
 	}
 }
 
-// ClassStats returns the figures of the classes of Options.Classes, that of the
-// keys of no other class first, or of all MaxClasses classes of
-// Options.Eviction; nil where there are none.
+// KeyClassStats are the figures of one of Options.KeyClasses.
+type KeyClassStats struct {
+	Name    string
+	Quota   int64 // up to how many bytes its entries are not evicted
+	Bytes   int64 // keys, values and overhead of its entries
+	Evicted int64 // entries that left to make room; if there are any, the quota is too low
+}
+
+// KeyClassStats returns the figures of Options.KeyClasses, in their order.
+func (c *Bytes) KeyClassStats() []KeyClassStats {
+	var all []KeyClassStats
+	for _, class := range c.e.KeyClasses() {
+		all = append(all, KeyClassStats{Name: class.Name, Quota: class.Quota, Bytes: class.Bytes, Evicted: class.Evicted})
+	}
+
+	return all
+}
+
+// ClassStats returns the figures of all MaxClasses classes of Options.Eviction, or nil without that.
 func (c *Bytes) ClassStats() []ClassStats { return c.e.Stats().Classes }

@@ -147,10 +147,10 @@ type Memory struct {
 	Scripts     int   // number of cached scripts
 	ScriptBytes int64 // their sources
 
-	Policy            string // of eviction, by Redis's name if it has that policy
-	RedisPolicy       string // the nearest one of Redis, as CONFIG GET maxmemory-policy names it
-	SmallQueuePercent int    // the share of new keys under s3fifo and priority
-	Classes           []Class
+	Policy            string  // of eviction, by Redis's name if it has that policy
+	RedisPolicy       string  // the nearest one of Redis, as CONFIG GET maxmemory-policy names it
+	SmallQueuePercent int     // the share of new keys under s3fifo
+	Classes           []Class // by number; nil without a custom policy
 	KeyClasses        []KeyClass
 }
 
@@ -167,12 +167,10 @@ type Booking struct {
 	Bytes   int64
 }
 
-// Class is an eviction class and its use.
+// Class is the use of one of the classes of a custom eviction policy.
 type Class struct {
-	Prefix       string
-	Rank         int
-	Quota, Bytes int64
-	Evicted      int64 // keys
+	Bytes   int64
+	Evicted int64 // keys
 }
 
 // KeyClass is a class of the setting key-classes, and its use on one node.

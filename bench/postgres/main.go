@@ -49,7 +49,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f := out.Flags("postgres", stderr)
 	f.StringVar(&o.binary, "binary", "../bin/ringcache", "the ringcache executable")
 	f.StringVar(&o.postgres, "postgres", installedPostgres(), "the directory of initdb and postgres")
-	report.Var(f, &events, "events", "slow,down,expiry", "some of slow, down, expiry, flush, removed and peace",
+	report.Var(f, &events, "events", "slow,down", "some of slow, down, expiry, flush, removed and peace",
 		report.List(report.Word("slow", "down", "expiry", "flush", "removed", "peace")))
 	f.DurationVar(&o.fault, "fault", 2*time.Minute, "length of an event")
 	f.DurationVar(&o.ttl, "ttl", 5*time.Minute, "of entries")

@@ -84,7 +84,6 @@ func addFlagsOf(cmd *cobra.Command, base config.Input) (load func() (*config.Con
 			}
 		}
 		flag := cmd.Flags().VarPF(&keyFlag{k, &in}, k.Name, "", k.Help())
-		flag.Hidden = deprecated(k)
 		if k.Type == "switch" {
 			flag.NoOptDefVal = "on"
 		}
@@ -109,9 +108,6 @@ func addFlagsOf(cmd *cobra.Command, base config.Input) (load func() (*config.Con
 		return config.Load(whole)
 	}
 }
-
-// deprecated reports whether a key is accepted only so that old configurations still start.
-func deprecated(k setting.Key) bool { return strings.HasPrefix(k.Usage, "deprecated") }
 
 func newConfig(custom setting.Custom) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Show or check the configuration", Args: subcommandArgs, RunE: help}

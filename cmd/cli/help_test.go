@@ -34,12 +34,6 @@ func TestHelpOfServeIsShortAndComplete(t *testing.T) {
 		t.Errorf("the help has %d words", words)
 	}
 	for _, k := range config.Keys() {
-		if k.Name == "mirror-reads" {
-			if strings.Contains(short+long, k.Name) {
-				t.Errorf("%s has no effect, but is listed", k.Name)
-			}
-			continue
-		}
 		contains(t, short, "--"+k.Name, k.Group)
 		contains(t, strings.Join(strings.Fields(long), " "), k.Usage)
 	}

@@ -167,7 +167,8 @@ func (o *Options) complete() {
 	e.Sharding = o.params().Sharding()
 	e.MaxCollection = o.MaxCollection
 	e.LastingShare = o.SparedCollections
-	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
+	e.Policy = o.Policy
+	e.Custom = o.Eviction
 	m.ProbeInterval, m.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
 	m.SuspicionMult, m.HoldDown = o.SuspicionMult, o.HoldDown
 	m.TakeoverAfter = o.TakeoverAfter

@@ -20,7 +20,7 @@ import (
 
 // mayRefuseMiss tells whether a read of a key has to take the lock, under which refusesMiss decides.
 func (d *Dispatcher) mayRefuseMiss(db dbkey.DB, key []byte) bool {
-	return d.guards.StartOfAll.Load() != nil && d.eng.InHighClass(db, key)
+	return d.guards.StartOfAll.Load() != nil && d.eng.InKeyClass(db, key)
 }
 
 // refusesMiss answers a request with an error if it is a read or a renewal of a key that may still arrive.
@@ -73,7 +73,7 @@ func (d *Dispatcher) refuseInStart(r *request, tx *engine.Txn, written map[strin
 
 	for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
 		key := r.args[k]
-		if !d.eng.InHighClass(r.db, key) || !mayArrive(tx, key, start) || written[string(dbkey.Name(r.db, key))] {
+		if !d.eng.InKeyClass(r.db, key) || !mayArrive(tx, key, start) || written[string(dbkey.Name(r.db, key))] {
 			continue
 		}
 

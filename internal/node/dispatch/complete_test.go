@@ -22,7 +22,7 @@ var (
 	// reachesEngine matches the calls by which a function gets at entries, or at a handler.
 	reachesEngine = regexp.MustCompile(`(\.eng\.\w+|\bspan\.Lock\w*|^exec\.(Run|DryRun|ScanBy)|\bd\.(run|runLocked|runProtected|runQueued|read|lock|lockSpan|commit))$`)
 	// harmless are the methods of the engine that neither read nor change an entry.
-	harmless = regexp.MustCompile(`\.eng\.(Serving|Now|MaxValue|InHighClass|Flushes|DBFlushes|NewSpan|Unwatch|Prefetch\w+)$`)
+	harmless = regexp.MustCompile(`\.eng\.(Serving|Now|MaxValue|InKeyClass|Flushes|DBFlushes|NewSpan|Unwatch|Prefetch\w+)$`)
 )
 
 // noWays are the functions that reach the engine without being a way of their own.

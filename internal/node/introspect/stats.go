@@ -92,7 +92,7 @@ func (s *Service) memory(e *engine.Stats, buffers int64) stats.Memory {
 		})
 	}
 	for _, c := range e.Classes {
-		m.Classes = append(m.Classes, stats.Class{Prefix: c.Prefix, Rank: int(c.Rank), Quota: c.Quota, Bytes: c.Bytes, Evicted: c.Evicted})
+		m.Classes = append(m.Classes, stats.Class(c))
 	}
 	return m
 }

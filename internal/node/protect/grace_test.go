@@ -82,7 +82,7 @@ func TestNoExpiredValueAfterAChange(t *testing.T) {
 			}
 			equal(t, change+": "+writer.do("GET "+key), change+": "+want)
 
-			pass(time.Second) // or these stores would look like those of readers who reject the value
+			pass(time.Second)                                                             // or these stores would look like those of readers who reject the value
 			r.do("MSET page:901 v page:902 v page:903 v; DEL page:901 page:902 page:903") // or the next stores would count as overtaken
 		}
 	})

@@ -39,7 +39,7 @@ func (s *Service) graceStore(d *edit, at place, f *fill, g *engine.Stat) {
 
 	wanted := d.renews(g) || d.upholds(g)
 	d.suspect = d.cut || f.overtaken
-	d.graced = wanted && d.mayKeep(f, g) && !s.o.Engine.InHighClass(at.db, at.key)
+	d.graced = wanted && d.mayKeep(f, g) && !s.o.Engine.InKeyClass(at.db, at.key)
 }
 
 // nominate comes after all jitter of a hold, whose change of a deadline would end the nomination.

@@ -102,7 +102,7 @@ func (s *Service) answerUses(args []string) ([]usage, error) {
 	s.census.mu.Unlock()
 
 	for i, u := range all {
-		all[i].High = s.o.Engine.InHighClass(dbkey.DB(u.DB), []byte(u.Example))
+		all[i].High = s.o.Engine.InKeyClass(dbkey.DB(u.DB), []byte(u.Example))
 	}
 
 	return slices.DeleteFunc(all, func(u usage) bool {

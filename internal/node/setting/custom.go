@@ -65,8 +65,8 @@ func faultOfCustom(name string, builtIn, missing bool) string {
 func (c Custom) Construct(v *Values) (faults []Conflict) {
 	if construct := c.Policies[v.Policy]; construct != nil {
 		v.Eviction = construct()
-		if err := checkOwnPolicy(v); err != nil {
-			faults = append(faults, Conflict{[]string{"policy", "classes"}, err})
+		if v.Eviction == nil {
+			faults = append(faults, Conflict{[]string{"policy"}, fmt.Errorf("the constructor of %q has returned nil", v.Policy)})
 		}
 	}
 
@@ -79,17 +79,6 @@ func (c Custom) Construct(v *Values) (faults []Conflict) {
 	}
 
 	return faults
-}
-
-func checkOwnPolicy(v *Values) error {
-	switch {
-	case v.Eviction == nil:
-		return fmt.Errorf("the constructor of %q has returned nil", v.Policy)
-	case len(v.Classes) > 0:
-		return fmt.Errorf("%q makes its own classes; remove classes, or use key-classes", v.Policy)
-	}
-
-	return nil
 }
 
 // Placement constructs and tries the placement of a name in PlacementNames.

@@ -8,18 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
-const (
-	maxClassPrefix     = 256 // bytes
-	maxAcceptedSecrets = 4
-)
-
-// ranks are the words for the rank of a class, lowest first.
-var ranks = []string{"lowest", "low", "normal", "high", "highest"}
+const maxAcceptedSecrets = 4
 
 // Items splits the text of a kind that has a Separator.
 func (k Kind) Items(text string) []string {
@@ -113,50 +106,4 @@ func users(p *[]string) Kind {
 		_, err := acl.New().Load("users", "user "+strings.Join(*p, "\nuser "))
 		return err
 	})
-}
-
-// classes are items of the form prefix=rank[,quota].
-func classes(p *[]eviction.Class) Kind {
-	const most = eviction.MaxClasses - 1 // the empty prefix is always a class
-	k := Kind{Type: "classes", Separator: ";",
-		Limit: fmt.Sprintf("up to %d, prefix=rank or prefix=rank,quota each; rank is %s", most, strings.Join(ranks, ", "))}
-	has := func(prefix string) bool {
-		return slices.ContainsFunc(*p, func(c eviction.Class) bool { return c.Prefix == prefix })
-	}
-	return list(k, p, func(item string) (eviction.Class, string, error) {
-		class, shown, err := parseClass(item)
-		switch {
-		case err != nil:
-		case has(class.Prefix):
-			err = fmt.Errorf("prefix %q is given twice; give each prefix once", class.Prefix)
-		case len(*p) > most || len(*p) == most && class.Prefix != "" && !has(""):
-			err = fmt.Errorf("too many classes, limit %d; leave some out", most)
-		}
-		return class, shown, err
-	})
-}
-
-// parseClass reads one item. The prefix may contain "=".
-func parseClass(item string) (class eviction.Class, shown string, err error) {
-	at := strings.LastIndexByte(item, '=')
-	if at < 0 {
-		return class, "", fmt.Errorf("class %q has no rank; write prefix=rank or prefix=rank,quota, for example session:=high,512mb", item)
-	}
-	class.Prefix = strings.TrimSpace(item[:at])
-	if len(class.Prefix) > maxClassPrefix {
-		return class, "", fmt.Errorf("the prefix %.16q... has %d bytes, limit %d; shorten it", class.Prefix, len(class.Prefix), maxClassPrefix)
-	}
-	rank, quota, hasQuota := strings.Cut(item[at+1:], ",")
-	if rank, err = parseOneOf(strings.TrimSpace(rank), ranks); err != nil {
-		return class, "", err
-	}
-	class.Rank = slices.Index(ranks, rank) - len(ranks)/2
-	shown = class.Prefix + "=" + rank
-	if hasQuota {
-		if class.Quota, err = ParseSize(quota); err == nil && class.Quota == 0 {
-			err = fmt.Errorf("the quota of class %q is 0; give a size, or leave the quota out", class.Prefix)
-		}
-		shown += "," + FormatSize(class.Quota)
-	}
-	return class, shown, err
 }

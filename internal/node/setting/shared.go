@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/ringcache/ringcache/eviction"
 )
 
 // What several rows say in Key.UnlessSame.
@@ -79,12 +77,6 @@ func (k *Key) spell() string {
 		return max(*field, 0).String()
 	case *[]string:
 		return k.spellList(*field)
-	case *[]eviction.Class:
-		var items []string
-		for _, class := range *field {
-			items = append(items, fmt.Sprint(class))
-		}
-		return k.spellList(items)
 	}
 
 	return reflect.ValueOf(k.field).Elem().String()

@@ -70,7 +70,6 @@ type Values struct {
 	SparedCollections float64
 
 	Policy     string
-	Classes    []eviction.Class
 	Eviction   eviction.Policy
 	KeyClasses []string
 	Compress   []string
@@ -93,7 +92,7 @@ type Values struct {
 	KeyspaceEvents                   string
 	HotKeySample                     int
 	HotKeyRules                      []string
-	WarmRate, WarmBytes, MirrorReads int
+	WarmRate, WarmBytes              int
 
 	LinkSecret             string
 	LinkBytes, LinkBacklog int64
@@ -240,8 +239,6 @@ func joinKeys(v *Values) []Key {
 			Usage: "maximum keys per second to import in the background from each previous owner, even if a drain then runs out of time; auto goes as fast as the latency of requests on both nodes allows; keys that requests need are fetched at once"},
 		{Name: "warm-bytes", Default: auto, Example: "16mb", Kind: size(&v.WarmBytes, 64<<10, 1<<40).orAuto(func() { v.WarmBytes = 0 }),
 			Usage: "maximum bytes per second to import in the background from each previous owner; auto sets no limit"},
-		{Name: "mirror-reads", Default: "0", Example: "100", Kind: count(&v.MirrorReads, 0, 100), strict: true,
-			Usage: "deprecated, has no effect: a joining node fetches each key when it is first needed"},
 	}
 }
 
@@ -266,11 +263,9 @@ func memoryKeys(v *Values, p *Process) []Key {
 		{Name: "return-within", Default: "0", Example: "15m", Kind: duration(&v.ReturnWithin, 0, MaxReturnWithin), UnlessSame: "some nodes give up sooner than others on a node that saves, which costs keys",
 			Usage: "how long a node may take to save and load its warm file; the others wait so long before they evict for replicas of its cold keys, by default two minutes, and its file stays usable, by default for ten; crashes keep those defaults"},
 		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy, p.Custom.PolicyNames()), serverDefault: true, UnlessSame: evictsByNode,
-			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows the older setting classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
+			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
 		{Name: "key-classes", Example: "carts high cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses), UnlessSame: followsOwnRules,
 			Usage: "keys that are not evicted under any policy, and keep their replicas, within a quota on each node; semicolons separate classes, which apply beside those of ringcache classes set and the stock class sessions; a class of that name replaces the stock one, and 'sessions off' removes it; see docs/reference/eviction.md"},
-		{Name: "classes", Example: "session:=high,512mb;cache:=low", Kind: classes(&v.Classes), UnlessSame: evictsByNode,
-			Usage: "the older setting, which ranks prefixes for the priority policy; to keep keys, use key-classes; the longest prefix counts; classes over their quota are evicted first, then lower ranks; other keys rank normal unless the empty prefix is listed"},
 		{Name: "compress", Example: "product:*;page:*", Kind: compressRules(&v.Compress), UnlessSame: followsOwnRules,
 			Usage: "keys whose values are compressed when memory is nearly full, separated by semicolons; they apply beside those of ringcache compress set; see docs/operate/compression.md"},
 	}

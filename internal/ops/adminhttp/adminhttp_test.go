@@ -135,7 +135,7 @@ func TestLabels(t *testing.T) {
 		Cluster:   stats.Cluster{Members: 3},
 		Keys:      stats.Keys{Served: 10, WithTTL: 2},
 		Databases: []stats.Database{{Keys: 10, WithTTL: 2}},
-		Memory:    stats.Memory{Policy: "s3fifo", SmallQueuePercent: 50, KeyClasses: []stats.KeyClass{{Name: "logins", Bytes: 5}}, Classes: []stats.Class{{Prefix: `a,bytes=9"`, Quota: 100, Bytes: 42, Evicted: 7}, {Prefix: "\xff"}, {Prefix: "\xfe"}}},
+		Memory:    stats.Memory{Policy: "s3fifo", SmallQueuePercent: 50, KeyClasses: []stats.KeyClass{{Name: "logins", Bytes: 5}}, Classes: []stats.Class{{}, {Bytes: 42, Evicted: 7}}},
 		Commands:  []stats.Command{{Name: "client|id", Calls: 5, Total: 10 * time.Microsecond, Rejected: 3, Failed: 1, P50: 1003, P99: 2007, P999: 3015}},
 		Errors:    map[string]uint64{"ERR": 4},
 		Member: stats.Member{Changes: []stats.Change{
@@ -147,9 +147,8 @@ func TestLabels(t *testing.T) {
 	want := map[string]float64{
 		`ringcache_info{node="abc",policy="s3fifo",version="7.4.0"}`:      1,
 		`ringcache_key_class_bytes{class="logins"}`:                       5,
-		`ringcache_class_bytes{prefix="a,bytes=9\""}`:                     42,
-		`ringcache_class_quota_bytes{prefix="a,bytes=9\""}`:               100,
-		`ringcache_class_evicted_total{prefix="a,bytes=9\""}`:             7,
+		`ringcache_class_bytes{class="1"}`:                                42,
+		`ringcache_class_evicted_total{class="1"}`:                        7,
 		`redis_commands_total{cmd="client|id"}`:                           5,
 		`ringcache_commands_total{cmd="client|id"}`:                       5,
 		`redis_commands_duration_seconds_total{cmd="client|id"}`:          1e-5,

@@ -110,8 +110,13 @@ var instanceLabels = []string{"role", "redis_version", "redis_build_id", "redis_
 func labelled(s *stats.Node) []family {
 	calls := sumBy("cmd", s.Commands, func(c stats.Command) (string, uint64) { return c.Name, c.Calls })
 	failed := sumBy("cmd", s.Commands, func(c stats.Command) (string, uint64) { return c.Name, c.Failed })
-	// The classes of a custom policy have no prefixes to tell them apart: the first is shown.
-	classes := slices.CompactFunc(slices.Clone(s.Memory.Classes), func(a, b stats.Class) bool { return a.Prefix == b.Prefix })
+	classBytes := map[string]int64{}
+	classEvicted := map[string]int64{}
+	for number, c := range s.Memory.Classes {
+		classBytes[strconv.Itoa(number)] = c.Bytes
+		classEvicted[strconv.Itoa(number)] = c.Evicted
+	}
+
 	changes := s.Member.Changes // by kind: their IDs would make ever new series
 	missing, lag := 0, time.Duration(0)
 	for _, t := range s.Replication.Targets {
@@ -141,12 +146,8 @@ func labelled(s *stats.Node) []family {
 			sumBy("class", s.Memory.KeyClasses, func(c stats.KeyClass) (string, int64) { return c.Name, c.ReplicaBytes })},
 		{"ringcache_key_class_replica_quota_bytes", gauge, "Up to how many bytes the replicas of a key class are not evicted.",
 			sumBy("class", s.Memory.KeyClasses, func(c stats.KeyClass) (string, int64) { return c.Name, c.ReplicaQuota })},
-		{"ringcache_class_bytes", gauge, "What the keys of a class take.",
-			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Bytes })},
-		{"ringcache_class_quota_bytes", gauge, "Quota of a class; 0 is none.",
-			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Quota })},
-		{"ringcache_class_evicted_total", counter, "Keys of a class that were evicted.",
-			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Evicted })},
+		{"ringcache_class_bytes", gauge, "What the keys in a class of a custom policy take.", byLabel("class", classBytes)},
+		{"ringcache_class_evicted_total", counter, "Keys in a class of a custom policy that were evicted.", byLabel("class", classEvicted)},
 		{"ringcache_replica_missing_slots", gauge, "Replicas of this node's slots that are not complete at other nodes.", single(missing)},
 		{"ringcache_replica_lag_seconds", gauge, "Age of the oldest change that a replica has not acknowledged.", single(seconds(lag))},
 		{"ringcache_complete_replicas", gauge, "Nodes that hold a complete replica. Only the primary of an unsharded cluster has it.", completeReplicas(s)},

@@ -128,8 +128,7 @@ func keyspace(s *stats.Node) (out []Field) {
 
 func classes(list []stats.Class) (out []Field) {
 	for i, c := range list {
-		out = append(out, line("ringcache_class", i, "prefix=%q,rank=%d,quota=%d,bytes=%d,evicted=%d",
-			c.Prefix, c.Rank, c.Quota, c.Bytes, c.Evicted))
+		out = append(out, line("ringcache_class", i, "bytes=%d,evicted=%d", c.Bytes, c.Evicted))
 	}
 	return out
 }

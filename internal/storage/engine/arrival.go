@@ -158,15 +158,11 @@ func (s *shard) queueOfArrival(w *write) int {
 
 // worthOfArrival is the worth that an arrival will have once it is stored.
 func (e *Engine) worthOfArrival(p *policy, a *Arrival) int {
-	class := 0
-	if e.classes != nil {
-		class = e.classes.of(a.Key)
-	}
 	heat := a.Heat &^ rank.Spared // that depends on this engine's share: lasting.go
 	if a.Type != TypeString && a.Deadline == 0 && e.sparesLasting(p) {
 		heat |= rank.Spared
 	}
-	return e.worthOf(p, class, p.rankOf(heat, a.Deadline != 0))
+	return p.rankOf(heat, a.Deadline != 0)
 }
 
 // addOnce is one attempt of AddToWindow, in one hold.

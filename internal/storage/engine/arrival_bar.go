@@ -33,5 +33,5 @@ func (e *Engine) Beneath(least int, name []byte, it Item, heat Heat) bool {
 		return false
 	}
 
-	return !e.inKeyClass(dbkey.Split(name))
+	return !e.InKeyClass(dbkey.Split(name))
 }

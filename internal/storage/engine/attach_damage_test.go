@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
@@ -166,7 +165,7 @@ func TestLimitOfAClosedEngine(t *testing.T) {
 
 func TestDamagedFileChargesNoClass(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "arena")
-	o := Options{Now: newClock().now, MaxBytes: 1 << 20, Policy: "priority", Classes: []eviction.Class{{Prefix: "key"}}}
+	o := Options{Now: newClock().now, MaxBytes: 1 << 20, Custom: verdicts{class: 1}}
 	e := reopen(t, path, o)
 	mustSet(t, e, 1, keyFor(1), nil, 0)
 	mustClose(t, e)

@@ -147,7 +147,6 @@ func (c *checker) verifySegments() error {
 	var bytes [queues]int64
 	var blocks [queues][lanes]uint32
 	var charged [eviction.MaxClasses]int64
-	var classed [eviction.MaxClasses]int32
 	full := 0
 	for id := range c.segs {
 		g := &c.segs[id]
@@ -155,9 +154,6 @@ func (c *checker) verifySegments() error {
 			continue
 		}
 		full++
-		if g.queue < policyQueues {
-			classed[classOfLane(g.lane)]++
-		}
 		var seg segment
 		for off := uint32(0); off < g.size; {
 			l := c.e.arena.LocOf(g.start, off)
@@ -208,8 +204,8 @@ func (c *checker) verifySegments() error {
 		return fmt.Errorf("%d live, %d dead bytes, %d with a deadline, %d records in %d segments; counted %d, %d, %d, %d, %d",
 			live, dead, vols, records, full, c.live, c.dead, c.vols, len(c.linked), c.full)
 	}
-	if classed != c.classed || c.e.classes != nil && charged != c.classBytes {
-		return fmt.Errorf("segments of classes are counted as %v, there are %v; bytes as %v, there are %v", c.classed, classed, c.classBytes, charged)
+	if c.e.classes != nil && charged != c.classBytes {
+		return fmt.Errorf("the bytes of classes are counted as %v, there are %v", c.classBytes, charged)
 	}
 	for q := range c.queues {
 		if c.queues[q].bytes != bytes[q] || c.queues[q].blocks != blocks[q] {

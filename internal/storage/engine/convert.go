@@ -58,6 +58,11 @@ func (e *Engine) convert(h *fileHeader, section []byte, lead int64, o *Options) 
 		return nil, err
 	}
 	e.resumeClock(im, lead)
+
+	// Records keep their slots, and in keyed.go a key's slot follows from its hash.
+	e.seed = im.seed
+	e.hash = newHasher(im.seed)
+
 	for i := range e.shards {
 		e.shards[i].era = e.now() // no live deadline may lie before it
 	}
@@ -240,7 +245,7 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 		s.unlock()
 		// Entries come oldest first, so a key of a class is let in even beyond the quota.
 		most := e.worthOfArrival(p, a)
-		if e.inKeyClass(a.DB, a.Key) {
+		if e.InKeyClass(a.DB, a.Key) {
 			most = math.MaxInt
 		}
 		if errors.Is(err, errNoneUnused) && e.displace(p, most, math.MaxInt) {

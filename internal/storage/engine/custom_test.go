@@ -151,56 +151,12 @@ func (demoter) Judge(r eviction.Record) eviction.Verdict {
 	return eviction.Demote
 }
 
-func TestPriority(t *testing.T) {
-	oneGoroutine(t)
-	classes := []eviction.Class{{Prefix: "session:", Rank: 2}, {Prefix: "session:tmp:", Rank: -1}, {Prefix: "bulk:", Quota: 100 << 10}}
-	for _, shards := range []int{1, 8} {
-		e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: shards, Policy: "priority", Classes: classes, Seed: 1})
-		fillOver(t, e, 1000, 100, "session:")
-		fillOver(t, e, 200, 100, "page:")
-		fillOver(t, e, 20_000, 100, "bulk:")
-		st := e.Stats()
-		if st.Classes[0].Evicted != 0 || st.Classes[1].Evicted != 0 || st.Classes[3].Evicted != st.Evicted || st.Classes[3].Bytes < 500<<10 {
-			t.Fatalf("%d shards: a class over its quota left others no place: %+v", shards, st.Classes)
-		}
-		if got := fillOver(t, e, 20_000, 100, "page:"); got["page:"] < 3000 {
-			t.Fatalf("%d shards: %v", shards, got)
-		}
-		st = e.Stats()
-		if st.Classes[1].Evicted != 0 || st.Classes[3].Bytes < 60<<10 {
-			t.Fatalf("%d shards: the lower rank leaves first, down to the quota: %+v", shards, st.Classes)
-		}
-		fillOver(t, e, 3000, 100, "session:tmp:")
-		st = e.Stats()
-		if st.Classes[2].Bytes == 0 || st.Classes[2].Evicted == 0 || st.Classes[1].Evicted != 0 {
-			t.Fatalf("%d shards: the longest prefix wins: %+v", shards, st.Classes)
-		}
-		var sum int64
-		for _, c := range st.Classes {
-			sum += c.Bytes
-		}
-		if sum != st.Bytes {
-			t.Fatalf("classes have %d bytes, entries %d", sum, st.Bytes)
-		}
+func TestCustomPolicyIsRefusedWhereNoneWasGiven(t *testing.T) {
+	if _, err := New(Options{Policy: PolicyCustom, Now: newClock().now}); err == nil {
+		t.Error("an engine has started with a policy that is not there")
 	}
-}
 
-func TestClassFaults(t *testing.T) {
-	many := make([]eviction.Class, eviction.MaxClasses)
-	for i := range many {
-		many[i].Prefix = fmt.Sprint(i, ":")
-	}
-	for _, o := range []Options{
-		{Classes: many}, {Classes: []eviction.Class{{Prefix: "a"}, {Prefix: "a"}}}, {Classes: []eviction.Class{{Rank: eviction.MaxRank + 1}}},
-		{Classes: []eviction.Class{{Quota: -1}}}, {Classes: []eviction.Class{{Prefix: strings.Repeat("x", maxPrefix+1)}}},
-		{Classes: many[:1], Custom: verdicts{}}, {Policy: PolicyCustom},
-	} {
-		o.Now = newClock().now
-		if _, err := New(o); err == nil {
-			t.Errorf("%+v was accepted", o)
-		}
-	}
-	e, _ := newTest(t, Options{Classes: many[:eviction.MaxClasses-1]})
+	e, _ := newTest(t, Options{})
 	if err := e.SetPolicy(PolicyCustom); err == nil {
 		t.Error("a policy that is not there was accepted")
 	}

@@ -21,7 +21,7 @@ import (
 var errNoneUnused = errors.New("no memory is unused")
 
 const (
-	// ranks is how many ranks one class has: the worths, and above them those of the entries
+	// ranks is how many ranks there are: the worths, and above them those of the entries
 	// that volatile policies never evict.
 	ranks = 2 * rank.Worths
 	// surveyPart is the part of all segments, as a divisor, that may be begun before the coldest
@@ -48,7 +48,7 @@ type candidate struct {
 	turn int64  // the lowest goes first
 }
 
-// rankOf orders the entries of one class: the lowest is displaced first.
+// rankOf orders entries: the lowest is displaced first.
 func (p *policy) rankOf(h Heat, volatile bool) int {
 	if p.custom {
 		return ranksPerHeat * h.Worth()
@@ -57,14 +57,6 @@ func (p *policy) rankOf(h Heat, volatile bool) int {
 		return rank.Worths + h.Worth()
 	}
 	return h.Worth()
-}
-
-// worthOf orders all entries: by class where the policy has classes, and then by rank.
-func (e *Engine) worthOf(p *policy, class, rank int) int {
-	if !p.classed || e.classes == nil {
-		return rank
-	}
-	return (e.classes.level(class)+eviction.MaxRank)*ranks + rank
 }
 
 // leastRank is a rank that no record of the segment is below.
@@ -105,7 +97,7 @@ func (e *Engine) nextCandidate(p *policy, most int) (c candidate, rank int, foun
 		return c, 0, false
 	}
 	c, d.coldest = d.coldest[last], d.coldest[:last]
-	return c, d.worth % ranks, true
+	return c, d.worth, true
 }
 
 // hasColder tells whether any entry may be worth less than that.
@@ -161,7 +153,7 @@ func (s *shard) nominate(d *displacer, p *policy) {
 	}
 	for id := range s.segs {
 		g := &s.segs[id]
-		worth := s.e.worthOf(p, classOfLane(g.lane), g.leastRank())
+		worth := g.leastRank()
 		if g.count == 0 || g.queue >= policyQueues || g.floor == ranks || worth > d.worth || (p.custom && d.protects(s, g)) {
 			continue
 		}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
@@ -191,18 +190,6 @@ func TestArrivalsKeepThePromisesOfPolicies(t *testing.T) {
 			}
 		})
 	}
-	t.Run("priority goes before heat", func(t *testing.T) {
-		c := newCrowd(t, Options{Policy: "priority", Classes: []eviction.Class{{Prefix: "key-00", Rank: 1}}}, 200)
-		n := c.fits() / 2
-		c.open()
-		c.flood(1e6, 2*n, hottest)
-		c.flood(0, n, 0)
-		c.flood(2e6, 2*n, hottest)
-		if left := c.count(0, n, 1); left != n {
-			t.Errorf("%d of %d keys of the higher class are left", left, n)
-		}
-		verifyAll(t, c.e)
-	})
 }
 
 // Heat is sent between nodes: these numbers are a format.

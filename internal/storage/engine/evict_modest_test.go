@@ -10,7 +10,7 @@ func TestLastReplicaEntryTakesSeveralServedSegmentsAlong(t *testing.T) {
 	value := make([]byte, 200)
 
 	for _, seed := range []uint64{163, 185} {
-		e, _ := newHalves(t, Options{MaxBytes: limit, Policy: "priority", Seed: seed})
+		e, _ := newHalves(t, Options{MaxBytes: limit, Seed: seed})
 		for i := range limit / 700 {
 			if err := setReplica(e, upper(i), keyFor(i), value, 0); err != nil {
 				t.Fatal(err)

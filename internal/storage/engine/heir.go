@@ -39,12 +39,6 @@ func (t *Txn) Disinherit(key []byte) {
 	tellHeir(t.s, &m)
 }
 
-// InHighClass reports whether the operator has ranked a key high, as for sessions and locks.
-func (e *Engine) InHighClass(db DB, key []byte) bool {
-	t := e.classes
-	return e.inKeyClass(db, key) || (t != nil && t.list[t.of(key)].Rank > 0)
-}
-
 // SetHeir makes h the Heir; nil for none. Holds that have begun may still call the previous one.
 func (e *Engine) SetHeir(h Heir) {
 	if h == nil {

@@ -105,9 +105,9 @@ func (e *Engine) lastingLimit() int64 {
 	return min(ceiling*e.LastingPercent(), evictable*mostLasting) / 100
 }
 
-// sparesLasting reports whether lasting records are spared now. Classes and custom policies are the user's own order.
+// sparesLasting reports whether lasting records are spared now. A custom policy is the user's own order.
 func (e *Engine) sparesLasting(p *policy) bool {
-	if p.custom || (p.classed && e.classes != nil) {
+	if p.custom {
 		return false
 	}
 	return e.lastingMemory() < e.lastingLimit()

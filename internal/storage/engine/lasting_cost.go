@@ -15,7 +15,7 @@ const (
 // SparedShare returns the part of the memory for entries that is kept for lasting records now.
 // It takes no lock.
 func (e *Engine) SparedShare() float64 {
-	if p := e.policy.Load(); !p.evicts || p.custom || (p.classed && e.classes != nil) {
+	if p := e.policy.Load(); !p.evicts || p.custom {
 		return 0
 	}
 

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"math"
 	"runtime"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -114,13 +113,7 @@ func (e *Engine) evictStep(lastResort bool) (found bool) {
 	}
 	var s *shard
 	first := e.pick(len(e.shards))
-	if ev.classed && e.classes != nil {
-		s = e.lowestShard(e.classes, first, math.MaxInt)
-	}
 	for i := range e.shards {
-		if s != nil && ev.classed {
-			break
-		}
 		o := &e.shards[(first+i*7919)&int(e.mask)] // 7919 is odd: all shards come by
 		if o.oldest.Load() != emptyStamp && (s == nil || o.oldest.Load() < s.oldest.Load()) {
 			s = o

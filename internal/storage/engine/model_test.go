@@ -35,7 +35,6 @@ type model struct {
 	policy   string
 	policies []string // to choose from; some more often
 	custom   eviction.Policy
-	classes  []eviction.Class
 	promised []keyclass.Class
 	count    modelCounts
 	rules    *CompressRules // nil in a history without compression
@@ -147,13 +146,9 @@ func newModelIn(file string, sh shape, seed uint64) (*model, error) {
 			return nil, err
 		}
 	}
-	switch seed % 4 {
-	case 0:
+	if seed%4 == 0 {
 		m.custom = whims{}
 		m.policy, m.policies = PolicyCustom, append(m.policies, PolicyCustom, PolicyCustom)
-	case 1, 2:
-		m.classes = []eviction.Class{{Prefix: "0/1", Rank: 5, Quota: 3000}, {Prefix: "1/", Rank: -3}, {Prefix: "130/2", Quota: 500}, {Rank: 1}}
-		m.policies = append(m.policies, "priority", "priority")
 	}
 	for _, s := range m.slots {
 		m.keys[s], m.windows[s] = map[string]*known{}, &modelWindow{}
@@ -166,7 +161,7 @@ func (m *model) open(sh shape, seed uint64) error {
 	e, err := New(Options{
 		Now: func() int64 { return m.clock }, Shards: sh.shards, Seed: seed, NoBackground: true,
 		MaxValue: sh.maxValue, MaxKey: 64, MaxBytes: sh.laidOut, File: m.file, Policy: m.policy,
-		Custom: m.custom, Classes: m.classes, KeyClasses: m.promised, Codec: new(runCodec), CompressRules: m.rules,
+		Custom: m.custom, KeyClasses: m.promised, Codec: new(runCodec), CompressRules: m.rules,
 	})
 	if err != nil {
 		return err

@@ -59,7 +59,7 @@ func (p *Passes) Merge() {
 // Keys of a class go with the first, in case the move is cut short.
 func (p *Passes) tierOf(s *shard, r record) Tier {
 	switch heat := r.heat(false, p.tick); {
-	case p.merged, heat.Hot(2, hotSeconds), p.promises != nil && p.promises.isKeyClass(p.promises.of(s.e.dbOf(r), s.key(r))):
+	case p.merged, heat.Hot(2, hotSeconds), p.promises != nil && p.promises.of(s.e.dbOf(r), s.key(r)) != noClass:
 		return TierHot
 	case heat.Used():
 		return TierUsed

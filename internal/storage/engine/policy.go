@@ -24,7 +24,6 @@ type policy struct {
 	// deadlines: segments are divided by remaining time in shards of any size.
 	deadlines  bool
 	byDeadline bool // it evicts what expires next, except for leases: spare.go
-	classed    bool // classes count
 	custom     bool // the embedding program's
 	// cost orders what shards would give up next, the lowest first; nil if the
 	// age of their segments does. A shard with nothing to give costs maxTime.
@@ -40,7 +39,6 @@ var policies = []policy{
 	{name: "lru", alias: "allkeys-lru", evicts: true, victim: oldestSegment, verdict: rank.SecondChance},
 	{name: "lfu", alias: "allkeys-lfu", evicts: true, victim: oldestSegment, verdict: rank.CountDown},
 	{name: "ttl", evicts: true, deadlines: true, byDeadline: true, cost: soonest, victim: soonestSegment, verdict: rank.NoChance},
-	{name: "priority", evicts: true, probes: true, classed: true, victim: byPriority},
 	{name: "noeviction", victim: func(*shard) uint32 { return 0 }, verdict: rank.NoChance},
 	byDeadline(volatilePolicy("volatile-ttl", bySoonest, rank.NoChance)),
 	volatilePolicy("volatile-lru", byAge, rank.SecondChance),
@@ -228,7 +226,7 @@ func (e *Engine) Policy() string {
 
 // CustomPolicy returns the name of Options.Custom, whether or not it is in force; "" if there is none.
 func (e *Engine) CustomPolicy() string {
-	if e.classes == nil || e.classes.custom == nil {
+	if e.classes == nil {
 		return ""
 	}
 

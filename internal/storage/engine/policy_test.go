@@ -13,7 +13,7 @@ func evicting() map[string]Options {
 	all := map[string]Options{PolicyCustom: {Custom: verdicts{verdict: eviction.Drop}}}
 	for _, name := range Policies() {
 		if policyNamed(name).evicts {
-			all[name] = Options{Policy: name, Classes: []eviction.Class{{Prefix: "key-00000", Rank: 1, Quota: 50 << 10}}}
+			all[name] = Options{Policy: name}
 		}
 	}
 	return all

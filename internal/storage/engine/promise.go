@@ -1,12 +1,10 @@
 package engine
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sync/atomic"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
@@ -24,21 +22,13 @@ import (
 // Each class has two accounts: one for the node's own entries, and one for copies. Otherwise a flood at
 // another node would end the promise here.
 
-const (
-	// mostRankedCopies is the part of the share for copies that the classes of the policy priority can take.
-	mostRankedCopies = 0.75
-
-	noClass = -1
-)
+const noClass = -1
 
 // promises is one list of classes, with their use by all shards.
 type promises struct {
 	classes  []keyclass.Class
 	patterns []classPattern // the narrowest first, and those of the stock class after the others
 	initials [256]bool      // of the keys that may fit one
-	// ranked are the numbers in Engine.classes of those above the default, the highest first. They follow
-	// classes in accounts, and are promised nothing but copies.
-	ranked   []int
 	accounts []classAccounts
 	agedAt   int64 // the second up to which ageClasses has worked; only the sweeper uses it
 }
@@ -79,8 +69,12 @@ func (t *promises) account(class int, copies bool) *account {
 }
 
 // newPromises returns nil if there is nothing to promise.
-func (e *Engine) newPromises(classes []keyclass.Class) *promises {
-	t := &promises{classes: classes}
+func newPromises(classes []keyclass.Class) *promises {
+	if len(classes) == 0 {
+		return nil
+	}
+
+	t := &promises{classes: classes, accounts: make([]classAccounts, len(classes))}
 	var yielding []classPattern
 	for i, c := range classes {
 		patterns := &t.patterns
@@ -95,36 +89,11 @@ func (e *Engine) newPromises(classes []keyclass.Class) *promises {
 	narrowest := func(a, b classPattern) int { return keypattern.Compare(a.Pattern, b.Pattern) }
 	slices.SortFunc(t.patterns, narrowest)
 	t.patterns = append(t.patterns, yielding...)
-	if e.classes != nil && e.KeepsReplicas() {
-		named := len(t.patterns)
-		t.addRanked(e.classes.list)
-		slices.SortFunc(t.patterns[named:], narrowest)
-	}
-
-	t.accounts = make([]classAccounts, len(classes)+len(t.ranked))
-	if len(t.accounts) == 0 {
-		return nil
-	}
 
 	for b := range t.initials {
 		t.initials[b] = slices.ContainsFunc(t.patterns, func(p classPattern) bool { return p.Key == "" || p.Key[0] == byte(b) })
 	}
 	return t
-}
-
-func (t *promises) addRanked(list []eviction.Class) {
-	for i, c := range list {
-		if c.Rank > list[0].Rank {
-			t.ranked = append(t.ranked, i)
-		} else if c.Prefix != "" { // it may be an exception from a shorter prefix
-			t.patterns = append(t.patterns, classPattern{keypattern.Pattern{Key: c.Prefix, Prefix: true}, noClass})
-		}
-	}
-
-	slices.SortStableFunc(t.ranked, func(a, b int) int { return cmp.Compare(list[b].Rank, list[a].Rank) })
-	for n, i := range t.ranked {
-		t.patterns = append(t.patterns, classPattern{keypattern.Pattern{Key: list[i].Prefix, Prefix: true}, len(t.classes) + n})
-	}
 }
 
 // of returns the class of a key, or noClass.
@@ -141,19 +110,14 @@ func (t *promises) of(db DB, key []byte) int {
 	return noClass
 }
 
-// isKeyClass tells key classes from ranked ones and noClass.
-func (t *promises) isKeyClass(class int) bool { return class != noClass && class < len(t.classes) }
-
-func (e *Engine) inKeyClass(db DB, key []byte) bool {
+// InKeyClass reports whether a key is of a key class, as sessions and locks are.
+func (e *Engine) InKeyClass(db DB, key []byte) bool {
 	t := e.promises.Load()
-	return t != nil && t.isKeyClass(t.of(db, key))
+	return t != nil && t.of(db, key) != noClass
 }
 
-// HasClass reports whether a name (package dbkey) is of a key class, or of a high rank that counts for copies.
-func (e *Engine) HasClass(name string) bool {
-	t := e.promises.Load()
-	return t != nil && t.of(dbkey.Split([]byte(name))) != noClass
-}
+// HasClass is InKeyClass for a name of package dbkey.
+func (e *Engine) HasClass(name string) bool { return e.InKeyClass(dbkey.Split([]byte(name))) }
 
 // keyClassOf needs a classBook.
 func (s *shard) keyClassOf(r record) int { return s.book.of(s.e.dbOf(r), s.key(r)) }
@@ -164,7 +128,7 @@ func (e *Engine) SetKeyClasses(classes []keyclass.Class) {
 	e.limitMu.Lock()
 	defer e.limitMu.Unlock()
 
-	t := e.newPromises(classes)
+	t := newPromises(classes)
 	t.inheritGrowth(e.promises.Load())
 	e.promises.Store(t)
 	for s := range e.eachShard {
@@ -272,10 +236,6 @@ func (s *shard) rebook(slot uint16, copies bool) {
 
 // quota returns how many bytes of an account are promised.
 func (e *Engine) quota(t *promises, class int, copies bool) int64 {
-	if !t.isKeyClass(class) {
-		return e.rankedQuota(t, class, copies)
-	}
-
 	return e.grownQuota(t, class, copies, t.account(class, copies).growth.load())
 }
 
@@ -294,25 +254,6 @@ func (e *Engine) grownQuota(t *promises, class int, copies bool, growth float64)
 
 	// A lowered limit counts at once, since a volatile policy evicts before it lowers the ceiling.
 	return room.QuotaWithin(min(e.ceiling.Load(), e.allowed()), t.classes, class, copies, growth)
-}
-
-// rankedQuota gives a class of the policy priority what higher ones leave of the share for copies.
-func (e *Engine) rankedQuota(t *promises, class int, copies bool) (quota int64) {
-	if !copies || !e.policy.Load().classed {
-		return 0
-	}
-
-	left := int64(float64(e.replicaLimit()) * mostRankedCopies)
-	for c := 0; c <= class; c++ {
-		if t.isKeyClass(c) {
-			quota = e.quota(t, c, true)
-		} else {
-			quota = min(left, cmp.Or(e.classes.list[t.ranked[c-len(t.classes)]].Quota, left))
-		}
-		left = max(0, left-min(quota, t.accounts[c].copies.bytes.Load()))
-	}
-
-	return quota
 }
 
 // promisedBytes returns the charges of all promised copies, or of all other promised entries.
@@ -345,11 +286,6 @@ func (s *shard) withinQuota(r record) bool {
 	return a.bytes.Load() <= quota || bar == nil || s.recencyOf(r, s.e.now()).compare(*bar) >= 0
 }
 
-// ranksHigh reports whether a record has a class of the policy priority that gains copies.
-func (s *shard) ranksHigh(r record) bool {
-	return s.book != nil && s.e.policy.Load().classed && s.keyClassOf(r) >= len(s.book.classes)
-}
-
 // promisesArrival reports whether an entry must be let in. Beyond the quota here, its sender's word counts:
 // it may be more recent than those that fill the quota.
 func (e *Engine) promisesArrival(a *Arrival) bool {
@@ -359,7 +295,7 @@ func (e *Engine) promisesArrival(a *Arrival) bool {
 	}
 
 	class := t.of(a.DB, a.Key)
-	return t.isKeyClass(class) && (a.Heat.IsPromised() || t.accounts[class].own.bytes.Load() < e.quota(t, class, false))
+	return class != noClass && (a.Heat.IsPromised() || t.accounts[class].own.bytes.Load() < e.quota(t, class, false))
 }
 
 // promisesCopy reports whether a copy would be promised once it is here. Its owner's mark is not enough: the

@@ -35,10 +35,7 @@ func (f *growthFactor) load() float64       { return math.Float64frombits(f.bits
 func (f *growthFactor) store(times float64) { f.bits.Store(math.Float64bits(times)) }
 
 // HasKeyClasses reports whether there is any quota to grow.
-func (e *Engine) HasKeyClasses() bool {
-	t := e.promises.Load()
-	return t != nil && len(t.classes) > 0
-}
+func (e *Engine) HasKeyClasses() bool { return e.promises.Load() != nil }
 
 // GrowQuotas sets the quotas for what the engine holds at this moment, and reports whether guests have any key of a class.
 // The functions of g are called under the lock of a shard.

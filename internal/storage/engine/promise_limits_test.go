@@ -3,40 +3,34 @@ package engine
 import (
 	"testing"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
-// An owner marks all keys of a high rank, and those within its own quota, whatever fits at their holder.
+// An owner marks all keys within its own quota, whatever fits at their holder.
 func TestHolderAskedAgainForCopiesOfAClassThatItHadEvicted(t *testing.T) {
 	slowUnderRace(t)
-	for name, o := range map[string]Options{
-		"rank":      {ReplicaShare: 0.25, Policy: "priority", Classes: []eviction.Class{{Prefix: "key-s", Rank: 1}}},
-		"key class": {ReplicaShare: 0.25, KeyClasses: classesOf(t, "logins high key-s* quota=50%")},
-	} {
-		s := newSite(t, o)
-		wants := func(idle Heat) bool {
-			k := KeyHeat{Slot: upper(0), Name: dbkey.Append(nil, 0, []byte("key-s")), Heat: rank.Promised | idle, Size: siteValue}
-			_, wanted := s.CheckReplica(k, false, 0, s.clock.now())
-			return wanted
-		}
+	s := newSite(t, Options{ReplicaShare: 0.25, KeyClasses: classesOf(t, "logins high key-s* quota=50%")})
+	wants := func(idle Heat) bool {
+		k := KeyHeat{Slot: upper(0), Name: dbkey.Append(nil, 0, []byte("key-s")), Heat: rank.Promised | idle, Size: siteValue}
+		_, wanted := s.CheckReplica(k, false, 0, s.clock.now())
+		return wanted
+	}
 
-		s.flood(siteKeys)
-		if !wants(rank.MaxIdle) {
-			t.Errorf("%s: an idle key is not wanted within the quota", name)
-		}
+	s.flood(siteKeys)
+	if !wants(rank.MaxIdle) {
+		t.Errorf("an idle key is not wanted within the quota")
+	}
 
-		for from := 0; from < 3*siteQuota; from += 100 {
-			s.clock.add(5000)
-			s.logIn("s", from, from+100)
-		}
-		if wants(200) || wants(rank.MaxIdle) {
-			t.Errorf("%s: a key is wanted that is older than all which were evicted", name)
-		}
-		if !wants(10) {
-			t.Errorf("%s: a key is not wanted that is newer than most which stay", name)
-		}
+	for from := 0; from < 3*siteQuota; from += 100 {
+		s.clock.add(5000)
+		s.logIn("s", from, from+100)
+	}
+	if wants(200) || wants(rank.MaxIdle) {
+		t.Errorf("a key is wanted that is older than all which were evicted")
+	}
+	if !wants(10) {
+		t.Errorf("a key is not wanted that is newer than most which stay")
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 )
 
@@ -38,7 +37,7 @@ func newSite(t *testing.T, o Options) *site {
 	o.MaxBytes = siteLimit
 	o.Shards = 2
 	o.Seed = 1
-	if o.KeyClasses == nil && o.Classes == nil {
+	if o.KeyClasses == nil {
 		o.KeyClasses = classesOf(t, "logins high key-s*")
 	}
 
@@ -279,7 +278,7 @@ func TestClassesChangeWhileTheEngineRuns(t *testing.T) {
 	if n := s.count("t", lower, 0, siteQuota); n != carts || n < siteQuota/2 {
 		t.Errorf("%d of %d keys of the new class are left", n, carts)
 	}
-	if key := siteKey("s", 0); s.InHighClass(0, key) || !s.InHighClass(1, key) {
+	if key := siteKey("s", 0); s.InKeyClass(0, key) || !s.InKeyClass(1, key) {
 		t.Error("what counts as high does not follow the classes")
 	}
 	if n := s.count("s", lower, 0, siteQuota); n != 0 {
@@ -341,20 +340,4 @@ func TestClassEndedTheShelterOfLocks(t *testing.T) {
 
 	s.logIn("s", 0, siteKeys)
 	s.wantAll("l", lower, 0, 1)
-}
-
-func TestKeysRankedHighLostTheirCopies(t *testing.T) {
-	classes := []eviction.Class{{Prefix: "key-t", Rank: 1}, {Prefix: "key-s", Rank: 2}}
-	s := newSite(t, Options{Policy: "priority", Classes: classes, ReplicaShare: 0.25})
-	s.logIn("s", 0, siteQuota/2)
-	s.logIn("t", 0, 2*siteQuota)
-	s.clock.add(surveyEvery)
-	s.flood(siteKeys)
-
-	s.wantAll("s", upper, 0, siteQuota/2)
-	s.wantAll("t", upper, siteQuota*3/2, 2*siteQuota)
-	s.wantAll("t", lower, 0, 2*siteQuota) // they have no quota
-	if rows := s.count("r", upper, 0, s.rows); rows < siteKeys/40 {
-		t.Errorf("only %d hot rows have a copy", rows)
-	}
 }

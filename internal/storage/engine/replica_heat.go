@@ -209,9 +209,6 @@ func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found boo
 func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
 	g := &s.segs[s.segOf(l)]
 	h := s.heatOf(g, r, tick) &^ rank.Spared
-	if s.ranksHigh(r) {
-		h |= rank.Promised
-	}
 
 	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
 		s.noteUse(r)

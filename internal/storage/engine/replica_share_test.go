@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
@@ -30,11 +29,8 @@ type holder struct {
 
 func newHolder(t *testing.T, policy string) *holder {
 	o := Options{MaxBytes: shareLimit, Shards: 4, Policy: policy, ReplicaShare: 0.25, Seed: 1}
-	switch policy {
-	case PolicyCustom:
+	if policy == PolicyCustom {
 		o.Custom = new(loggedIn)
-	case "priority":
-		o.Classes = []eviction.Class{{Prefix: "key-00", Rank: -1}} // all but those of flood
 	}
 
 	e, c := newHalves(t, o)

@@ -96,7 +96,6 @@ type data struct {
 	queues       [queues]queue
 	open         [queues][lanes]uint32      // by lane
 	full         int                        // segments in use
-	classed      [eviction.MaxClasses]int32 // of those in the policies' queues, by class
 	classBytes   [eviction.MaxClasses]int64 // charges of the entries of a class, where there are classes
 	begun        uint32                     // segments begun since the start, wraps
 	censuses     []census                   // by rising tag: databases.go
@@ -334,9 +333,6 @@ func (s *shard) mergeQueue(q int) {
 func (s *shard) enqueue(id uint32) {
 	g := &s.segs[id]
 	l := &s.queues[g.queue]
-	if g.queue < policyQueues {
-		s.classed[classOfLane(g.lane)]++
-	}
 	g.newer, g.older = 0, l.newest
 	if l.newest != 0 {
 		s.segs[l.newest].newer = id
@@ -365,9 +361,6 @@ func (s *shard) unlinkSegment(id uint32) {
 	}
 	l.bytes -= s.heldBy(g)
 	l.blocks[g.lane] -= g.blocks
-	if g.queue < policyQueues {
-		s.classed[classOfLane(g.lane)]--
-	}
 	s.closeSegment(id)
 	s.publish()
 }

@@ -49,9 +49,8 @@ type shardState struct {
 	counters
 	sums sums
 	data
-	ghosts  ghosts
-	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
-	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
+	ghosts ghosts
+	oldest atomic.Int64 // birth of the segment that leaves next, for the choice of a shard to evict from
 
 	used useList
 	log  changeLog
@@ -186,18 +185,6 @@ func (s *shard) publish() {
 	}
 	if s.oldest.Load() != stamp {
 		s.oldest.Store(stamp)
-	}
-	if s.e.classes == nil {
-		return
-	}
-	mask := uint32(0)
-	for c, n := range s.classed {
-		if n > 0 {
-			mask |= 1 << c
-		}
-	}
-	if s.present.Load() != mask {
-		s.present.Store(mask)
 	}
 }
 

@@ -67,7 +67,7 @@ func (s *shard) needsShelter(w *write) bool {
 	return !w.paged && !w.keepsChain && int64(len(w.key)+len(w.value))*loginPart < s.newBytes>>usualShift
 }
 
-// shelters reports whether the policy keeps any keys for what they look like. Classes are the user's own order.
+// shelters reports whether the policy keeps any keys for what they look like. The classes of a custom policy are the user's own order.
 func (e *Engine) shelters() bool { return e.classes == nil && e.policy.Load().probes }
 
 // giveShelter moves a write that needs it from the small queue to the shelter.

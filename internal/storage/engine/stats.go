@@ -63,8 +63,8 @@ type Stats struct {
 	WindowBytes  int64 // filters of import windows, beside MaxBytes
 	FeedBytes    int64 // events that change feeds can hold, beside MaxBytes
 	Policy       string
-	SmallShare   int                   // per cent of a shard that new keys have under s3fifo and priority; it adapts
-	Classes      []eviction.ClassStats // nil without Options.Classes and Options.Custom
+	SmallShare   int                   // per cent of a shard that new keys have under s3fifo; it adapts
+	Classes      []eviction.ClassStats // nil without Options.Custom
 	PolicyFaults int64                 // panics of Options.Custom
 	Shards       int
 }
@@ -173,9 +173,7 @@ func (e *Engine) ResetStats() {
 		for c := range t.use {
 			t.use[c].evicted.Store(0)
 		}
-		if t.custom != nil {
-			t.custom.ResetPanics()
-		}
+		t.custom.ResetPanics()
 	}
 }
 

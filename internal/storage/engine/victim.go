@@ -65,14 +65,6 @@ func (ev *evictor) near(s *shard) bool {
 		return done
 	}
 
-	if t := s.e.classes; ev.classed && t != nil && t.custom == nil {
-		_, own := t.lowest(s.present.Load())
-		for range olderSamples {
-			if from(s.e.lowestShard(t, s.rand.below(len(s.e.shards)), own)) {
-				return true
-			}
-		}
-	}
 	if from(ev.worseThan(s)) || ev.in(s) {
 		return true
 	}

@@ -70,7 +70,7 @@ var verbs = map[string]verb{
 	"fill":   {"SITE", 1, (*world).fill},
 	"burst":  {"NODE|SITE CHANGES", 2, (*world).burst},
 	"job":    {"NODE KEYS", 2, (*world).job},
-	"stock":  {"NODE|SITE [when=outage]", 1, (*world).stock},
+	"stock":  {"NODE|SITE", 1, (*world).stock},
 	"revoke": {"NODE|SITE [lot=N] [by=del|exists|scan|prefix|flush]", 1, (*world).revoke},
 	"starve": {"NODE|SITE [served=yes|no]", 1, (*world).starve},
 	"crowd":  {"NODE|SITE", 1, (*world).crowd},

@@ -62,7 +62,6 @@ type world struct {
 	over    chan struct{} // closed at the end of the script
 
 	revoked       sync.Map  // for keys under grace, what has removed them
-	told          bool      // their rule has when=outage
 	declaredUntil time.Time // then no node may serve them after this
 
 	drainLimit time.Duration // 0: the default; mu guards it

@@ -160,7 +160,7 @@ probe-timeout: 2s
 		`ring.yaml:3:12: max-value: "256qb" is not a size; write bytes or a unit: 65536, 256kb, 512mb, 1.5gb (kb mb gb are binary, k m g decimal)`,
 		`ring.yaml:4:1: max-value: given twice, first in line 3; remove one`,
 		`ring.yaml:5:9: tokens: is not a single value; write it on one line`,
-		`ring.yaml:6:9: policy: "lur" is unknown; did you mean "lru"? (one of: s3fifo, lru, lfu, ttl, priority, noeviction, volatile-ttl, volatile-lru, volatile-lfu, volatile-random, allkeys-random)`,
+		`ring.yaml:6:9: policy: "lur" is unknown; did you mean "lru"? (one of: s3fifo, lru, lfu, ttl, noeviction, volatile-ttl, volatile-lru, volatile-lfu, volatile-random, allkeys-random)`,
 		`ring.yaml:7:1: hold-down: has no value; give one or remove the line`,
 		`RINGCACHE_LOG_LEVL: unknown variable; did you mean RINGCACHE_LOG_LEVEL?`,
 		"RINGCACHE_XYZ: unknown variable; unset it; `ringcache config show` lists all keys",

@@ -28,12 +28,6 @@ func (c *Config) Warnings() (out []string) {
 	if m, err := c.Memory(); err == nil && o.MaxMemory+memoryMargin > m.Bytes {
 		out = append(out, marginWarning(o.MaxMemory, m))
 	}
-	if len(o.Classes) > 0 && o.Policy != "priority" {
-		out = append(out, "classes have no effect on eviction under the policy "+o.Policy+": set policy to priority")
-	}
-	if len(o.Classes) == 0 && o.Policy == "priority" {
-		out = append(out, "the policy priority has no classes to rank: set classes")
-	}
 	out = append(out, keyClassWarnings(setting.Values(*o).WithDefaults())...)
 	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
@@ -43,9 +37,6 @@ func (c *Config) Warnings() (out []string) {
 		if (p[1] != noDir) && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(p[1])) {
 			out = append(out, p[0]+" names a directory called "+p[1]+": to keep no entries, write off")
 		}
-	}
-	if (*setting.Values)(o).MirrorReads != 0 {
-		out = append(out, "mirror-reads has no effect any more: remove it")
 	}
 	if c.states("timeout") && c.Proxy.Addr == "" {
 		out = append(out, "timeout is the proxy's limit for a command, and has no effect without proxy-addr: idle-timeout closes idle clients")

@@ -17,9 +17,7 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		"replica-memory: 90":  "choose 1 to 75",
 		"after-crash: Keep\nlink-secret: long enough for a secret": "remove link-secret",
 		"max-memory: 64gb":                         "above the 8gb",
-		"policy: priority":                         "set classes",
 		"discovery-token: t":                       "no effect",
-		"mirror-reads: 5":                          "no effect",
 		"probe-interval: 50ms":                     "choose 100ms",
 		"notify-keyspace-events: Q":                "notify-keyspace-events: ",
 		"users: a on; a off":                       "users: ",
@@ -31,7 +29,6 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		"tokens: 1\nzone:\u00a0a":                  "line 2 has a no-break space",
 		"addr: [::1]:7001":                         "put it in quotes",
 		"max-memory:1gb":                           "space after the colon",
-		"classes: a:=high":                         "set policy to priority",
 		open:                                       "set password",
 	} {
 		file := filepath.Join(t.TempDir(), "ring.yaml")
