@@ -8,8 +8,8 @@ import (
 )
 
 var (
-	// pagesWithCommits are those whose readers must tell the unnumbered releases apart.
-	pagesWithCommits = []string{"docs/reference/earlier-releases.md", "docs/internals/unnumbered-releases.md", "docs/reference/formats.md"}
+	// pagesWithCommits are those whose readers need a commit, since no release has a tag.
+	pagesWithCommits = []string{"docs/operate/upgrade.md", "docs/reference/formats.md"}
 
 	indentedCode = regexp.MustCompile(`(?m)^    .*$`)
 	hexWord      = regexp.MustCompile(`\b[0-9a-f]{7,40}\b`)
