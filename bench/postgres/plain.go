@@ -41,7 +41,7 @@ const (
 	checkEvery = 3 * time.Second
 	declareFor = 30 * time.Second
 
-	plainSetup = 40 * time.Second
+	plainSetup = 2 * time.Minute
 	plainLead  = 6 * time.Second
 	plainTail  = 45 * time.Second
 
