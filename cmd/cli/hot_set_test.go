@@ -43,10 +43,13 @@ func newFullCluster(t *testing.T, dataDirs bool) *fullCluster {
 
 func (c *fullCluster) serve(node int) *process {
 	args := []string{"serve", "--addr", c.addrs[node], "--seeds", strings.Join(c.addrs, ","), "--max-memory", fmt.Sprint(c.memoryMB, "mb")}
+
+	dir := "off"
 	if c.dataDirs != "" {
-		args = append(args, "--data-dir", filepath.Join(c.dataDirs, strconv.Itoa(node)))
+		dir = filepath.Join(c.dataDirs, strconv.Itoa(node))
 	}
-	return start(c.t, command(c.t, nil, args...))
+
+	return start(c.t, command(c.t, nil, append(args, "--data-dir", dir)...))
 }
 
 func (c *fullCluster) waitHealthy(node, members int) {

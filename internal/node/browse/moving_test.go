@@ -20,7 +20,7 @@ func startMoving(t *testing.T) cluster {
 	add := func() {
 		n, err := ringcache.Open(o)
 		c.check(err)
-		t.Cleanup(func() { n.Close() })
+		t.Cleanup(func() { n.Drain(t.Context()) }) // that has ended by then; Close would wait for the paused move
 
 		c.nodes = append(c.nodes, n)
 		o.Seeds = []string{n.Addr()}
