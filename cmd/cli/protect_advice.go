@@ -78,6 +78,9 @@ func trialCautions(w io.Writer, t controlapi.ProtectTrial) {
 func protectTroubleText(w io.Writer, p controlapi.Protection) {
 	for _, f := range diagnose.OfProtectionTrouble(&p, "") {
 		troubleText(w, f)
+		if f.Rule == "protect-grace" { // the steps of the others lead to this table
+			troubleSteps(w, f)
+		}
 	}
 }
 
@@ -87,12 +90,18 @@ func databaseTroubleText(w io.Writer, p controlapi.Protection) {
 		switch f.Rule {
 		case "missing-rows": // its step is this very command
 			troubleText(w, f)
-		case "outage", "slow-loads", "protect-grace", "class-offer":
+		case "outage", "slow-loads", "class-offer":
 			troubleText(w, f)
-			for _, step := range f.Steps {
-				fmt.Fprintln(w, step.Text.EN)
-				suggest(w, "  ", strings.TrimSpace(step.Command), "")
-			}
+			troubleSteps(w, f)
+		}
+	}
+}
+
+func troubleSteps(w io.Writer, f diagnose.Finding) {
+	for _, step := range f.Steps {
+		fmt.Fprintln(w, step.Text.EN)
+		if step.Command != "" {
+			suggest(w, "  ", strings.TrimSpace(step.Command), "")
 		}
 	}
 }

@@ -21,7 +21,7 @@ func TestProtectOutage(t *testing.T) {
 	contains(t, cli(0, "protect", "outage", "--for", "10m"), "It does nothing")
 
 	contains(t, cli(0, "protect", "rule", "set", "page:* collapse=1s grace=10m"), "grants access", "add when=outage")
-	contains(t, cli(0, "protect"), "only while an outage is declared", "outage --for 30s --keys 'page:*'")
+	contains(t, cli(0, "protect"), "only while an outage is declared", "outage --for 30s")
 
 	contains(t, cli(0, "protect", "rule", "set", "page:* collapse=1s grace=10m when=outage"), "grants access")
 	contains(t, cli(0, "protect", "outage", "--for", "1h", "--by", "ann"), "ann via default has declared", "rules for page:*")

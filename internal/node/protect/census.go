@@ -48,7 +48,7 @@ type usage struct {
 	// What grace would make of the values.
 	Fit   bool `json:"fit"`   // some may be kept
 	Unfit bool `json:"unfit"` // some may not
-	High  bool `json:"high"`  // the example is of a high class
+	High  bool `json:"high"`  // the example is of a key class
 }
 
 func (u *usage) add(o usage, times float64) {

@@ -160,7 +160,7 @@ func TestGraceWithoutWhenWaitsForADeclarationAndSaysSo(t *testing.T) {
 			equal(t, c.report().Rules[0].Rule, toldGrace)
 			equal(t, c.findings(), "[warning protect-grace]")
 			steps := fmt.Sprint(diagnose.OfProtection(new(c.report()), "")[0].Steps)
-			if !strings.Contains(steps, "protect outage --for 30s --keys 'page:*'") || !strings.Contains(steps, step) {
+			if !strings.Contains(steps, "protect outage --for 30s") || !strings.Contains(steps, step) {
 				t.Errorf("the steps should say how to declare an outage, and %q: %s", step, steps)
 			}
 

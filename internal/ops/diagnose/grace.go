@@ -56,7 +56,7 @@ func ofGraceWithoutWhen(rules []controlapi.ProtectRule, connection string) []Fin
 	f.step(say("See what it covers. It must cover nothing that grants access, such as logins or locks.",
 		"查看该规则覆盖哪些键。切勿覆盖任何用于授权的键，如登录状态或锁。"), "ringcache protect rule try "+ShellWord(r.Rule)+" "+connection)
 	f.step(say("Let a health check declare the outage, and repeat that for as long as the database is down.",
-		"让健康检查宣告故障，并在数据库不可用期间不断续期。"), "ringcache protect outage --for 30s --keys "+ShellWord(r.Keys)+" "+connection)
+		"让健康检查宣告故障，并在数据库不可用期间不断续期。"), "ringcache protect outage --for 30s "+connection)
 
 	if r.Origin == controlapi.RuleByConfig {
 		f.step(say("Add when=outage to the rule in protect-rules. That ends this finding.", "在 protect-rules 中为该规则加上 when=outage，此提示随即消失。"), "")
