@@ -7,6 +7,7 @@ has_console "$(grep -o 'http://[^#]*' "$output")"
 traffic=$output
 eventually prints '^[1-9][0-9]{5}$' sh -c 'ringcache cluster status -o json | jq .keys'
 
+cd "$OLDPWD" # the node makes its folder here, not in the checkout
 terminal '--addr 127.0.0.1:7004'
 says 'serving 127.0.0.1:7004'
 [ "$LONG" = 1 ] || exit 0 # each second of traffic costs a quarter of a processor
