@@ -54,10 +54,15 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 			f.yieldCopies(b, g, branches)
 		}
 	}
-	if !f.Drop && b.mayHaveOldTwinValues(branches) {
+	switch {
+	case f.Drop || !b.mayHaveOldTwinValues(branches):
+	case !b.blended():
 		f.keepOnly(b, 1, false)
 		f.Copies = true
 		f.Rules.add(RuleTwinValues)
+	case b.HasKeptCopies(): // the twin's values cannot be told from the clients', and would stay with the copies
+		f.Unsure = true
+		f.unlisted = now
 	}
 	if f.earliest == 0 && len(branches) > 1 {
 		f.Rules.add(RuleUntouched)
@@ -84,7 +89,7 @@ func (b *Branch) servedAfter(other *Branch) bool {
 // mayHaveOldTwinValues tells whether b was opened in the place of a holder that was only cut off. The twin may not
 // have heard of that holder's last changes, and have given b the values from before.
 func (b *Branch) mayHaveOldTwinValues(branches []Branch) bool {
-	if !b.Linked || b.blended() {
+	if !b.Linked {
 		return false
 	}
 	return slices.ContainsFunc(b.Gaps, func(g Gap) bool {

@@ -75,7 +75,7 @@ func (s *Service) ageSlots(now moment) {
 		if !order.mustAge() || !s.Linked() {
 			continue
 		}
-		if order.spares != sparesRenewed {
+		if order.spares == sparesNothing {
 			s.eng.AddChanges(slot, order.asChanges(now)) // a member that is away may bring further entries back
 			s.eng.DropWithheld(slot)                     // they could not be given a deadline
 		}
