@@ -68,3 +68,14 @@ func TestMovingSlotsGiveNoForecast(t *testing.T) {
 		t.Errorf("%+v", short)
 	}
 }
+
+func TestKeysOfAClassWithNoQuotaLeftAreAtTheirQuota(t *testing.T) {
+	squeezed := func(u *ClassUse) { *u = ClassUse{Name: u.Name, Bytes: u.Bytes} }
+
+	if c := ClassesOf(sessionNodes(squeezed, 100)).Classes[0]; !c.AtQuota {
+		t.Errorf("a class with keys and no quota is not reported: %+v", c)
+	}
+	if c := ClassesOf(sessionNodes(squeezed, 0)).Classes[0]; c.AtQuota {
+		t.Errorf("a class without keys is reported: %+v", c)
+	}
+}
