@@ -70,10 +70,16 @@ func TestRemovedSettingsPointToTheChangelog(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		conf := filepath.Join(t.TempDir(), "redis.conf")
+		if err := os.WriteFile(conf, []byte("port 6379\n"+key+" "+value+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
 		for source, in := range map[string]Input{
-			"file":     {File: file},
-			"variable": {Environ: []string{(&setting.Key{Name: key}).Env() + "=" + value}},
-			"flag":     {Flags: []Flag{{key, value}}},
+			"file":      {File: file},
+			"directive": {File: conf},
+			"variable":  {Environ: []string{(&setting.Key{Name: key}).Env() + "=" + value}},
+			"flag":      {Flags: []Flag{{key, value}}},
 		} {
 			if _, err := Load(in); (err == nil) || !strings.Contains(err.Error(), "CHANGELOG.md") {
 				t.Errorf("%s as a %s gives %v, want an error that names the changelog", key, source, err)

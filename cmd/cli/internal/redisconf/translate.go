@@ -91,6 +91,8 @@ func (t *translation) malformed(d Directive) bool {
 	translated := own || renamed[d.Name] != "" || among(combined, d.Name)
 
 	switch {
+	case setting.IsRemoved(d.Name):
+		t.refuse(d, "this key was removed; %s", setting.SeeChangelog)
 	case !own && !Knows(d.Name):
 		advice := "remove it if the cache can do without"
 		if near := setting.Suggest(d.Name, append(names(), t.Keys...)); near != "" {
