@@ -122,7 +122,7 @@ current rate limits, and how many more reads would reach the origin.`,
 		Use: "add [ADDR]...", Short: "Plan adding nodes", Args: cobra.ArbitraryArgs,
 		Example: "  ringcache cluster plan add --count 2\n  ringcache cluster plan add 10.0.0.4:7001",
 		Long: `Plan adding nodes. The plan is exact if you give the addresses that they will advertise
-and they have no data directory. Otherwise their IDs are not known yet, and they will
+and they will have data-dir off. Otherwise their IDs are not known yet, and they will
 take different slots, but about as many.`,
 	}, func(ctx context.Context, c *controlclient.Client, args []string) (controlapi.Plan, error) {
 		if err := checkAddrs(args); err != nil {

@@ -314,11 +314,11 @@ func (c *devNodes) greet(w io.Writer, o devOptions, took time.Duration) {
   redis-cli   redis-cli -c -p %d set greeting hello
               redis-cli -c -p %d get greeting
   Go          client.Open(ctx, client.Options{Seeds: []string{"%s"}})
-  one more    %s serve --addr %s --seeds %s --cluster-name %s %s
+  one more    %s serve --addr %s --seeds %s --cluster-name %s --max-memory 128mb --data-dir off
   look        %s cluster nodes --addr %s
   stop        Ctrl-C (entries are gone then)
 `, len(c.nodes), noun, took.Seconds(), strings.Join(c.addrs, " "), port, last, c.addrs[0], program(), devAddr(last+1), c.addrs[0], devCluster(port),
-		"--max-memory 128mb", program(), c.addrs[0])
+		program(), c.addrs[0])
 }
 
 // program is how this program was called, for lines to copy.

@@ -78,7 +78,8 @@ func TestDev(t *testing.T) {
 	}
 	_, stderr := runTo(t, exitStart, command(t, nil, "dev", "--port", fmt.Sprint(base+2)))
 	contains(t, stderr, fmt.Sprintf("port %d", base+2), fmt.Sprintf("port %d (UDP)", base+2+gossipOffset), "try --port ")
-	contains(t, p.stop(t, syscall.SIGINT), "3 nodes ready in ", devAddr(base), devAddr(base+2))
+	contains(t, p.stop(t, syscall.SIGINT), "3 nodes ready in ", devAddr(base), devAddr(base+2),
+		"--data-dir off") // or the added node would bring the keys of one run to the next
 }
 
 func TestSIGHUPDoesNotEndANode(t *testing.T) {
