@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/client/clienttest"
 )
 
 // row is a key of the origin with what the checker knows of its history.
@@ -193,7 +194,8 @@ func TestNoResurrectionWithTagsAndVersions(t *testing.T) { checkHistories(t, tru
 func checkHistories(t *testing.T, labelled bool) {
 	for seed := range uint64(size(1, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inWorld(t, 2, func(w *world) {
+			// With replicas, a crash may undo the last invalidations.
+			inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: -1}, func(w *world) {
 				h, ops := &history{world: w, keys: numbered(48), table: map[string]*row{}, labelled: labelled}, size(10000, 100000)
 				if labelled {
 					ops = size(5000, ops)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/client/clienttest"
 )
 
 // keysAt returns n keys of a cache whose owner is the given node.
@@ -185,7 +186,8 @@ func TestNestedLoadsSpendTheRationOnKnownRows(t *testing.T) {
 }
 
 func TestPageOfOldRowsIsNeitherStoredNorSharedWithFreshReads(t *testing.T) {
-	inWorld(t, 3, func(w *world) {
+	// A replica would answer for the node that refuses.
+	inWorldOf(t, clienttest.Options{Nodes: 3, Replicas: -1}, func(w *world) {
 		raw := w.connect(client.Options{})
 		lost := w.keysAt(w.Nodes()[0], "c", 20)
 		page := w.keysAt(w.Nodes()[1], "page", 1)[0]

@@ -91,6 +91,13 @@ func (d *difference) lasts(encoded []byte, now time.Time) bool {
 // with this node.
 func (h *handovers) catchUp(from topology.NodeID, encoded []byte, theirs []topology.Member) {
 	own, gossip, differs := h.n.View(), "", false
+
+	// Gossip checks no password. A stranger, such as a member of a cluster that took this node for its crashed
+	// predecessor, is contacted as a seed instead.
+	if _, isMember := own.Index(from); !isMember {
+		return
+	}
+
 	for i := range theirs {
 		m := &theirs[i]
 		if m.ID == from {

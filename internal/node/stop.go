@@ -117,6 +117,9 @@ func (n *Node) reportLoss(ctx context.Context, why string) {
 		return
 	}
 	text := fmt.Sprintf("left without handing over %d keys: %s", keys, why)
+	if n.o.Replicas > 0 {
+		text += "; only those without a replica are lost"
+	}
 	n.log.Warn(text, "keys", keys)
 	if ctx.Err() == nil {
 		n.control.ReportLoss(text)

@@ -17,6 +17,7 @@ func fullDrill(t *testing.T, scenario string) Options {
 func TestRollingRestartOfFullNodesKeepsTheirKeys(t *testing.T) {
 	t.Parallel()
 	o := fullDrill(t, "rolling-seedless")
+	o.NoReplicas = true
 	o.Args = append(o.Args, "--join-steps=1")
 	r, err := Run(t.Context(), o)
 	if err != nil {

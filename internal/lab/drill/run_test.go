@@ -88,8 +88,8 @@ func TestKill(t *testing.T) {
 	o := short(t, "kill")
 	o.Kept = 3000
 	r := drilled(t, o)
-	if kept := r.Summary.Kept.All; kept.Percent() < 50 || kept.Percent() > 80 {
-		t.Errorf("%v of the keys are kept, where one node of three is gone", kept)
+	if kept := r.Summary.Kept.All; kept.Found != kept.Stored {
+		t.Errorf("%v of the keys are kept, although all had a replica", kept)
 	}
 	if r.Summary.Slots == 0 || r.Summary.NoAnswer > 0 {
 		t.Errorf("%d slots of the dead node answered again, %d did not", r.Summary.Slots, r.Summary.NoAnswer)

@@ -59,7 +59,9 @@ func (c *cluster) follows(at string, want ...string) {
 	var got []string
 	for _, kind := range ask[[]controlapi.Rules](c, at, "RULES") {
 		for _, r := range kind.Rules {
-			got = append(got, r.Origin+" "+r.Text)
+			if r.Origin != controlapi.RuleByDefault {
+				got = append(got, r.Origin+" "+r.Text)
+			}
 		}
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
@@ -148,7 +150,7 @@ func TestAClassByCommandKeepsStoredKeysAndWarnsAtItsQuota(t *testing.T) {
 		}
 
 		c.order("a", "CLASS REMOVE", "logins", "OK")
-		if left := ask[controlapi.Status](c, "a", "STATUS").Classes; len(left) > 0 {
+		if left := ask[controlapi.Status](c, "a", "STATUS").Classes; len(left) != 1 || left[0].Use.Name != "sessions" {
 			t.Errorf("the engine still has %+v", left)
 		}
 	})

@@ -249,7 +249,7 @@ func planDrains(out *Plan, after *topology.View, nodes []Node) {
 		}
 		out.KeysLost += lost
 		if lost > 0 {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s would drop about %d keys when its drain-timeout of %v is over: raise the pace with `ringcache migrate rate`, or give it weight 0 first",
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s would drop up to %d keys when its drain-timeout of %v is over: raise the pace with `ringcache migrate rate`, or give it weight 0 first",
 				e.Addr, lost, limit))
 		}
 	}

@@ -25,6 +25,7 @@ func setLowBits(t *testing.T, s *Sim, at, key string, want []byte, step int) {
 
 func TestABitOfAMovingBitmapDoesNotReadAsZero(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = withoutReplicas // or the bitmap would be at b before the move
 		a := s.Add("a", "a")
 		b := s.Add("b", "a")
 		s.Settled(everySlot()...)

@@ -40,7 +40,7 @@ func takeOffer(t *testing.T, s *Sim, title string) {
 }
 
 func TestClassIsOfferedForKeysThatAreMissedAfterTheirEviction(t *testing.T) {
-	for prefix, offered := range map[string]bool{"session:": true, "cart:": true, "row:": false} {
+	for prefix, offered := range map[string]bool{"visit_session:": true, "cart:": true, "row:": false} {
 		simulate(t, func(t *testing.T, s *Sim) {
 			s.Change = func(o *node.Options) {
 				o.MaxMemory = 8 << 20
@@ -91,12 +91,12 @@ func TestClassIsOfferedForSessionsWithoutReplicas(t *testing.T) {
 		}
 
 		write("old:", 2400)
-		write("session:", 60)
+		write("visit_session:", 60)
 		if offers := classOffers(t, s).Classes; len(offers) > 0 {
 			t.Errorf("new sessions have replicas, but the offers are %+v", offers)
 		}
 
 		write("row:", 1000)
-		takeOffer(t, s, "Keys of session:* look like sessions, and lack replicas")
+		takeOffer(t, s, "Keys of visit_session:* look like sessions, and lack replicas")
 	})
 }

@@ -44,6 +44,7 @@ func wantFields(t *testing.T, s *Sim, at, key string, n int) {
 
 // slowMove begins to move a large hash from a to b, at four parts a second.
 func slowMove(t *testing.T, s *Sim) (key string, b *SimNode) {
+	s.Change = withoutReplicas
 	a := s.Add("a", "a")
 	s.Add("b", "a")
 	s.Settled(everySlot()...)

@@ -110,7 +110,7 @@ func TestCopiesThatTookOverAreCounted(t *testing.T) {
 }
 
 func TestFullClusterLostItsKeysAndNeededNothing(t *testing.T) {
-	for mode, advice := range map[string]string{"fade": "Set after-crash: keep", "keep": "Raise replica-memory"} {
+	for mode, advice := range map[string]string{"fade": "Raise replica-memory", "keep": "Raise replica-memory"} {
 		t.Run(mode, func(t *testing.T) {
 			withCrashReport(t, "abc", func(o *node.Options) {
 				o.AfterCrash = mode

@@ -17,7 +17,10 @@ type detour struct {
 }
 
 func newDetour(t *testing.T, s *Sim, dir string) *detour {
-	h := newHeated(t, s, 0, func(o *node.Options) { o.WarmDir, o.Placement = dir, ring.NameContiguous })
+	h := newHeated(t, s, 0, func(o *node.Options) {
+		o.WarmDir, o.Placement = dir, ring.NameContiguous
+		withoutReplicas(o) // those would take the place of what is left over
+	})
 	const written = 7000
 	h.write("key", written)
 	owners := map[string]string{}

@@ -47,7 +47,7 @@ func TestWarmRestartInAMoveLostTheExported(t *testing.T) {
 
 // TestExportedContentIsDroppedInTime: a taker that never comes does not keep memory.
 func TestExportedContentIsDroppedInTime(t *testing.T) {
-	inMove(t, set(), func(t *testing.T, m *move) {
+	inMoveWith(t, withoutReplicas, set(), func(t *testing.T, m *move) {
 		pass(9 * time.Minute)
 		if n := m.a.Node.Engine().Stats().Keys; n != 1 {
 			t.Fatalf("after 9 minutes a has %d keys", n)

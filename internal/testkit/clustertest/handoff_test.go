@@ -154,7 +154,12 @@ func atOnce(o *node.Options) { o.JoinSteps = 1 }
 // inMove gives a the keys of a slot (setup writes them there by their names
 // {tag}:...), lets b join, and calls fn when b serves the slot.
 func inMove(t *testing.T, setup func(m *move), fn func(t *testing.T, m *move)) {
+	inMoveWith(t, nil, setup, fn)
+}
+
+func inMoveWith(t *testing.T, change func(*node.Options), setup func(m *move), fn func(t *testing.T, m *move)) {
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = change
 		m := &move{Sim: s, a: s.Add("a", "a"), b: s.Open("b", atOnce, "a:7001")}
 		m.b.Node.Transfer().SetPaused(true)
 		// Where it will be: the same two nodes in a View.

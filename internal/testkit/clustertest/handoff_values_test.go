@@ -93,6 +93,7 @@ func valuesWhileNodesComeAndGo(t *testing.T, seed uint64, rounds int, change fun
 					done <- nil
 				}()
 			default: // restart faster than detection
+				pass(time.Second) // a crash may undo the writes that have not reached their replica
 				s.Kill(name)
 				n := s.Open(name, nil, "a:7001")
 				go func() { done <- n.Node.Start(context.Background()) }()
@@ -109,6 +110,7 @@ func valuesWhileNodesComeAndGo(t *testing.T, seed uint64, rounds int, change fun
 				}
 			}
 			if !alive[name] {
+				pass(time.Second) // a drain that ran out of time ends as a crash does
 				s.Kill(name)
 			}
 			use(100)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	pause "github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/ops/alert"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
@@ -28,10 +29,13 @@ type watchedSim struct {
 	clocks *Clocks
 }
 
-func withHistory(t *testing.T, story func(t *testing.T, s watchedSim)) {
+func withHistory(t *testing.T, story func(t *testing.T, s watchedSim)) { withHistoryOf(t, nil, story) }
+
+func withHistoryOf(t *testing.T, change func(*node.Options), story func(t *testing.T, s watchedSim)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := watchedSim{NewSim(t), t, NewClocks()}
 		defer s.Close()
+		s.Change = change
 		s.Gossip, s.Clock = NewGossipNet(s.Net), s.clocks.Of
 		s.clocks.Away("b", 90*time.Second)
 		s.Add("a")
@@ -141,7 +145,8 @@ func TestChangesHaveAuthorsAndReports(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	withHistory(t, func(t *testing.T, s watchedSim) {
+	// A report counts the keys that travel, and those with a replica at their new owner do not.
+	withHistoryOf(t, withoutReplicas, func(t *testing.T, s watchedSim) {
 		for i := range 200 {
 			s.Follow(2, "a", "SET", fmt.Sprint(i), "v")
 		}

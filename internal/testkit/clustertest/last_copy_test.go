@@ -178,6 +178,7 @@ func TestEditSavedAnOldCopyFromFading(t *testing.T) {
 	}
 
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = fading
 		replicaCluster(t, s, 1, "a", "b")
 		tag := "{" + keyOf(ownedBy(t, s.Get("b"), "b", nil)) + "}"
 		run := func(at, name string, c command) int64 {

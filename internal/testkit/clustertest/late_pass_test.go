@@ -56,6 +56,7 @@ func newFreezer(t *testing.T, s *Sim) *freezer {
 	s.Clock = func(string) func() time.Time { return time.Now } // the deadlines of a server's connections need one that runs
 	s.Change = func(o *node.Options) {
 		o.JoinSteps = 1
+		o.SteadyAfter = -1 // b freezes again and again, and must get its slots back each time
 		o.Scripts = lua.New(nil)
 		if o.Host == "b" {
 			o.Now = f.clock.now

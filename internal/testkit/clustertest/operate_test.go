@@ -23,7 +23,10 @@ func TestDrainLosesNothingSilently(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
-				s.Change = func(o *node.Options) { o.DrainTimeout, o.DrainStall = tc.limit, 3*time.Second }
+				s.Change = func(o *node.Options) {
+					o.DrainTimeout, o.DrainStall = tc.limit, 3*time.Second
+					withoutReplicas(o) // with them, the figures are only upper bounds
+				}
 				a, b := s.Add("a", "a"), s.Add("b", "a")
 				s.Settled(watched()...)
 				keys := int64(len(fill(t, s, a, b)))

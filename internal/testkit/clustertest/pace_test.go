@@ -18,6 +18,7 @@ func TestAKillInMidDrainLostHotKeys(t *testing.T) {
 			o.MaxMemory = 32 << 20
 			o.JoinSteps = 8
 			o.WarmRate = 100 // all would take 15 s
+			withoutReplicas(o)
 		})
 
 		b := s.Get("b").Node

@@ -408,6 +408,7 @@ func TestOwnersDieBesideAnotherJoiner(t *testing.T) {
 // noticed. It goes on where it was, and no slot goes back and forth.
 func TestJoinerRestarts(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = withoutReplicas // with them, a process that is back empty gives its place up
 		a := s.Add("a", "a")
 		b := s.Add("b", "a")
 		s.Settled(watched()...)

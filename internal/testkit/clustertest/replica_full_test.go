@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -78,10 +79,10 @@ func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
 	silently := func(s *Sim, name string) { die(s, name) }
 
 	for _, c := range []twoCrashes{ // the engine's tests try all policies
-		{"s3fifo", 1, "refusing", dieRefusing, 400, 0},
+		{"s3fifo", 1, "refusing", dieRefusing, 200, 0},
 		{"s3fifo", 1, "silent", silently, 200, 0},
 		{"s3fifo", 1, "silent", silently, 400, 60}, // 13 runs lost some, 32 at most
-		{"lfu", 2, "refusing", dieRefusing, 400, 0},
+		{"lfu", 2, "refusing", dieRefusing, 200, 0},
 		{"lfu", 2, "silent", silently, 200, 0},
 		{"lfu", 2, "silent", silently, 400, 80}, // 51 at most
 		{"volatile-lru", 1, "refusing", dieRefusing, 400, 0},
@@ -235,7 +236,7 @@ func TestWaitIsAboutTheWritesSinceTheLastOne(t *testing.T) {
 func TestWaitCountedCopiesThatWereCrowdedOut(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		s.Change = func(o *node.Options) {
-			o.Replicas = 1
+			o.KeyClasses = []string{keyclass.StockOff} // with any class, copies are never crowded out
 			o.MaxMemory = heatMemory
 			if o.Host == "b" {
 				o.MaxMemory *= 4

@@ -354,6 +354,7 @@ func TestRestartWithCopies(t *testing.T) {
 		s.Kill("b")
 		pass(300 * time.Millisecond)
 		b := openReplica(t, s, 1, "b", "a")
+		pass(5 * time.Second) // the replicas take over, and then b joins
 		s.Settled(everySlot()...)
 		for slot := range slots {
 			if !b.Node.Serving(slot) {
@@ -494,8 +495,10 @@ func TestCopiesLeaveFirst(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		for _, name := range []string{"a", "b"} {
 			n := s.Open(name, func(o *node.Options) {
-				o.Replicas = 1
 				o.MaxMemory = 4 << 20
+				if name == "a" { // it keeps no share of its memory for copies
+					withoutReplicas(o)
+				}
 			}, "a:7001")
 			if err := n.Node.Start(t.Context()); err != nil {
 				t.Fatal(err)

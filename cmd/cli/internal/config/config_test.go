@@ -39,7 +39,7 @@ func TestDefaults(t *testing.T) {
 		Diagnostics: ringcache.Diagnostics{}.WithDefaults(),
 		Addr:        "127.0.0.1:7001", ClusterName: "ringcache", DataDir: "ringcache-7001", JoinTimeout: 10 * time.Second, KeepJoining: true,
 		MaxMemory: int64(memory * 0.6), MaxValue: 256 << 10, MaxCollection: 64 << 20, SparedCollections: 0.75, Policy: "s3fifo", IO: "auto", BatchDelay: 60 * time.Microsecond,
-		Replicas: 1, AfterCrash: "keep", AwaitMembers: 20 * time.Second, ReplicaMemory: 0.25, RefreshHints: "auto", Placement: "ring", Tokens: 160, Weight: 1, MaxClients: 10000, OutputLimit: 64 << 20, Databases: 16, LuaTimeLimit: 250 * time.Millisecond, TrackingKeys: 1_000_000, HotKeySample: 16, LinkBytes: 8 << 20, Version: "7.4.0",
+		Profile: "production", Replicas: 1, AfterCrash: "keep", AwaitMembers: 20 * time.Second, ReplicaMemory: 0.25, RefreshHints: "auto", Placement: "ring", Tokens: 160, Weight: 1, MaxClients: 10000, OutputLimit: 64 << 20, Databases: 16, LuaTimeLimit: 250 * time.Millisecond, TrackingKeys: 1_000_000, HotKeySample: 16, LinkBytes: 8 << 20, Version: "7.4.0",
 		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, SuspicionMult: 4, HoldDown: 3 * time.Second, TakeoverAfter: 5 * time.Second, SteadyAfter: time.Minute,
 		JoinSteps: 8, JoinTime: 10 * time.Minute, TLSAuthClients: "yes", ProtectedMode: "yes",
 	}

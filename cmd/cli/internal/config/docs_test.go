@@ -53,7 +53,7 @@ func Markdown() string {
 		if k.UnlessSame != "" {
 			b.WriteString("- must be the same on all nodes\n")
 		}
-		row("example", "`" + k.Name + ": " + k.Example + "`")
+		row("example", "`"+k.Name+": "+k.Example+"`")
 	}
 	return b.String()
 }

@@ -9,12 +9,11 @@ import (
 
 func TestKeyClassesThatCannotBeKeptAreReported(t *testing.T) {
 	for text, says := range map[string]string{
-		"\n  - a high a:* db1:\"b\"*\n  - b high c:*\nreplicas: 2\nafter-crash: keep": "",
+		"\n  - a high a:* db1:\"b\"*\n  - b high c:*\nreplicas: 2": "",
 
-		"a high a:* quota=30%\nreplicas: 1\nafter-crash: keep": "80% of replica-memory",
-		"a high a:*\nreplicas: 1\nafter-crash: fade":           "no replicas of key-classes",
-		"a high a:* quota=1gb\nmax-memory: 1gb":                "cut to 60%",
-		"a high session":                                       "end a prefix with *",
+		"a high a:* quota=30%":                  "80% of replica-memory",
+		"a high a:* quota=1gb\nmax-memory: 1gb": "cut to 60%",
+		"a high session":                        "end a prefix with *",
 	} {
 		file := filepath.Join(t.TempDir(), "ring.yaml")
 		if err := os.WriteFile(file, []byte("key-classes: "+text), 0o600); err != nil {
