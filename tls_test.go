@@ -125,6 +125,25 @@ func TestCertificateForServersOnly(t *testing.T) {
 	}
 }
 
+func TestCertificatesAndKeysMayHaveAByteOrderMark(t *testing.T) {
+	o := Options{Addr: "127.0.0.1:0"}
+	o.TLSCert, o.TLSKey = selfSigned(t, func(*x509.Certificate) {})
+	o.TLSCA = o.TLSCert
+
+	for _, file := range []string{o.TLSCert, o.TLSKey} {
+		text, err := os.ReadFile(file)
+		if err = errors.Join(err, os.WriteFile(file, fmt.Appendf(nil, "\ufeff%s", text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	n, err := Open(o)
+	if err != nil {
+		t.Fatalf("%v, want a node that starts", err)
+	}
+	n.Close()
+}
+
 func TestTLSOptions(t *testing.T) {
 	for name, o := range map[string]Options{
 		"no key":       {Addr: "127.0.0.1:0", TLSCert: "x"},

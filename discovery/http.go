@@ -13,7 +13,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -55,8 +54,8 @@ func tlsConfig(o Options) (*tls.Config, error) {
 		return nil, fmt.Errorf("%w: the certificate for the registry needs its key, and the key its certificate", errs.ErrConfig)
 	}
 	if o.Cert != "" {
-		cert, certErr := os.ReadFile(o.Cert)
-		key, keyErr := os.ReadFile(o.Key)
+		cert, certErr := textfile.Read(o.Cert)
+		key, keyErr := textfile.Read(o.Key)
 		pair, err := tls.X509KeyPair(cert, key)
 		if err = cmp.Or(certErr, keyErr, err); err != nil {
 			return nil, fmt.Errorf("%w: certificate for the registry: %w", errs.ErrConfig, err)

@@ -154,8 +154,8 @@ func (f *accessFlags) transport() (func(ctx context.Context, addr string) (net.C
 		}
 	}
 	if f.tlsCert != "" || f.tlsKey != "" {
-		cert, certErr := os.ReadFile(f.tlsCert)
-		key, keyErr := os.ReadFile(f.tlsKey)
+		cert, certErr := textfile.Read(f.tlsCert)
+		key, keyErr := textfile.Read(f.tlsKey)
 		own, err := tls.X509KeyPair(cert, key)
 		if err = cmp.Or(certErr, keyErr, err); err != nil {
 			return nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)

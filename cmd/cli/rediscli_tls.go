@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 
 	"github.com/ringcache/ringcache/cmd/cli/internal/config"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
@@ -17,8 +16,8 @@ func cliTLS(a config.Access, insecure bool) (*tls.Config, error) {
 	conf := &tls.Config{ServerName: a.TLSName, MinVersion: tls.VersionTLS12, InsecureSkipVerify: insecure}
 
 	if (a.TLSCert != "") || (a.TLSKey != "") {
-		cert, certErr := os.ReadFile(a.TLSCert)
-		key, keyErr := os.ReadFile(a.TLSKey)
+		cert, certErr := textfile.Read(a.TLSCert)
+		key, keyErr := textfile.Read(a.TLSKey)
 		own, pairErr := tls.X509KeyPair(cert, key)
 		if err := cmp.Or(certErr, keyErr, pairErr); err != nil {
 			return nil, fmt.Errorf("--cert, --key: %w; give both, as PEM files", err)

@@ -56,7 +56,7 @@ func TestFilesWithAByteOrderMarkWereRefused(t *testing.T) {
 			}
 			return saved(t, string(text), wide)
 		}
-		access := accessFlags{tls: true, tlsCA: again(cert), tlsCert: cert, tlsKey: key}
+		access := accessFlags{tls: true, tlsCA: again(cert), tlsCert: again(cert), tlsKey: again(key)}
 		if _, err := access.dialer(); err != nil {
 			t.Error(err)
 		}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/ringcache/ringcache/internal/lib/textfile"
 )
 
 // Nodes do not compare the names in each other's certificates, but proxies and cluster clients do. So a node
@@ -45,7 +47,7 @@ func CheckAddress(file string, hosts []string) string {
 		return ""
 	}
 
-	text, _ := os.ReadFile(file)
+	text, _ := textfile.Read(file)
 	block, rest := pem.Decode(text)
 	for block != nil && block.Type != "CERTIFICATE" { // the key may come first
 		block, rest = pem.Decode(rest)

@@ -136,8 +136,8 @@ func (t *Store) load() (*loaded, error) {
 
 // loadPair reads a chain of certificates with its key, and notes when it ends.
 func (s *loaded) loadPair(certFile, keyFile string) (tls.Certificate, error) {
-	chain, chainErr := os.ReadFile(certFile)
-	key, keyErr := os.ReadFile(keyFile)
+	chain, chainErr := textfile.Read(certFile)
+	key, keyErr := textfile.Read(keyFile)
 	pair, err := tls.X509KeyPair(chain, key)
 	if err = cmp.Or(chainErr, keyErr, err); err != nil {
 		return pair, fmt.Errorf("tls certificate %q with key %q: %w: %w", certFile, keyFile, err, errs.ErrConfig)
