@@ -36,3 +36,32 @@ func TestTwinKeptWhatOneSideOfASplitHadDeleted(t *testing.T) {
 		}
 	}
 }
+
+// The owner, process 1, was cut off. Its kept copies have served meanwhile, with a log that overflowed.
+func TestKeptCopiesFadeAfterASplitIfATwinsValuesCannotBeToldFromThem(t *testing.T) {
+	for _, tc := range []struct {
+		name  string
+		edit  func(owner, copies *Branch)
+		fades bool
+	}{
+		{"a linked cluster", func(_, _ *Branch) {}, true},
+		{"no link", func(_, c *Branch) { c.Linked = false }, false},
+		{"a complete log", func(_, c *Branch) { c.Changes.Unlisted = 0 }, false},
+		{"the owner had stopped among its members", func(o, _ *Branch) {
+			o.Stored = true
+			o.Roster = &Roster{Last: Stop{Process: 1, Quiet: true}}
+		}, false},
+	} {
+		copies := Copies(Term{1, 4}, 50)
+		both := []Branch{
+			{History: History{Born: 1, Terms: []Term{{1, 5}}}}, // without entries, which would fade for the overflow alone
+			{History: *copies.KeepingCopies(), Entries: 2, Linked: true, Changes: engine.Changes{Unlisted: 60}},
+		}
+		tc.edit(&both[0], &both[1])
+
+		h, _ := Merge(100, both, nil)
+		if _, fades := h.KeepingCopies().Fade(); fades != tc.fades {
+			t.Errorf("%s: the slot fades: %v, want %v", tc.name, fades, tc.fades)
+		}
+	}
+}
