@@ -52,6 +52,7 @@ func (s *Service) orderAgeing(slot uint16, why reason, within time.Duration, now
 	st.shifted = st.shifted && s.ageing.has(slot)
 	st.toAge, st.agedBy = max(st.toAge, why), max(st.agedBy, (now+within).Milliseconds())
 	st.spares = sparesNothing
+	st.lenient = false
 	s.ageing.add(slot)
 	if why != 0 {
 		s.silence(slot, now)
@@ -75,7 +76,7 @@ func (s *Service) ageSlots(now moment) {
 		if !order.mustAge() || !s.Linked() {
 			continue
 		}
-		if order.spares == sparesNothing {
+		if !order.lenient {
 			s.eng.AddChanges(slot, order.asChanges(now)) // a member that is away may bring further entries back
 			s.eng.DropWithheld(slot)                     // they could not be given a deadline
 		}
@@ -118,7 +119,10 @@ func (s *Service) ageSlot(slot uint16, order *slotState, atOnce bool) (changed, 
 		if !slices.ContainsFunc(s.all(), func(l *clusterLink) bool { return !l.record.Load().skips(name) }) {
 			return
 		}
-		if (order.spares != sparesNothing) && s.isDeclared(name) {
+		if order.lenient && s.isDeclared(name) {
+			if order.spares == sparesNothing { // an earlier order may have aged it
+				kept++
+			}
 			return
 		}
 		s.locked(slot, func(tx *engine.Txn, st *slotState) {
@@ -131,7 +135,7 @@ func (s *Service) ageSlot(slot uint16, order *slotState, atOnce bool) (changed, 
 			}
 			if g.Deadline == 0 || g.Deadline > by {
 				spread := by - tx.Now()
-				if order.spares != sparesNothing {
+				if order.lenient {
 					spread /= 2 // the first half is for the twin to confirm the entry
 				}
 				g.Deadline = by - rand.Int64N(max(spread, 1))

@@ -75,10 +75,6 @@ func (s *Service) pack(slots *slotSet, room int) *handover {
 	for slot := range s.marked.load().Or(s.ageing.load()).And(*slots).All() {
 		s.locked(slot, func(_ *engine.Txn, st *slotState) {
 			n := slotNote{slot: slot, toAge: st.toAge, agedFor: millis(st.agedBy) - now, marked: st.ordersByName(), markAge: holdOff}
-			if st.spares == sparesRenewed { // the next owner would spare nothing; the deadlines go along
-				n.toAge = 0
-				n.agedFor = 0
-			}
 			st.toAge, st.dbsToAge, st.agedBy = 0, nil, 0
 			s.ageing.remove(slot)
 			for key, m := range st.marks {
@@ -120,10 +116,13 @@ func (s *Service) unpack(p *handover) {
 	for _, n := range p.slots {
 		s.locked(n.slot, func(_ *engine.Txn, st *slotState) {
 			if n.toAge != 0 || n.agedFor > 0 {
-				s.orderAgeing(n.slot, n.toAge, n.agedFor, now)
+				s.orderAgeingThatSpares(n.spares(), n.slot, n.toAge, n.agedFor, now)
 				st.shifted = true
 			}
 			for key := range n.marked.all() { // a client may have written it before the handover came
+				if messageIn(key) != "" {
+					continue
+				}
 				if dbkey.IsWhole(key) {
 					s.orderAgeingOf(key, n.slot, n.agedFor, now)
 					continue

@@ -1,6 +1,8 @@
 package crossdc
 
 import (
+	"time"
+
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -44,6 +46,20 @@ const (
 	sparesDeclared          // the keys of classes, such as sessions
 	sparesRenewed           // those too, and any entry whose TTL a client prolongs in time
 )
+
+// spares returns the leniency of the ageing in a note, which names it among its marks by the message that causes it.
+func (n *slotNote) spares() leniency {
+	for name := range n.marked.all() {
+		switch messageIn(name) {
+		case ageCopies:
+			return sparesDeclared
+		case takenOver:
+			return sparesRenewed
+		}
+	}
+
+	return sparesNothing
+}
 
 // TookOver is called before a slot is served from copies that stay, and that may lack their owner's last changes.
 func (s *Service) TookOver(slot uint16) {
@@ -95,14 +111,22 @@ func (s *Service) repeatInvalidation(l *clusterLink, tx *engine.Txn, name []byte
 }
 
 func (s *Service) orderLenientAgeing(l *clusterLink, slot uint16, spares leniency, now moment) {
+	s.orderAgeingThatSpares(spares, slot, unsent, ageWithin, now)
+	l.counters.aged.Add(1)
+}
+
+// orderAgeingThatSpares is orderAgeing with a leniency. A stricter ageing that is under way stays as strict about
+// renewals, but once it has been carried out, it is no reason to age the declared keys that it has left alone.
+func (s *Service) orderAgeingThatSpares(spares leniency, slot uint16, why reason, within time.Duration, now moment) {
 	st := &s.slots[slot]
+	lenient := (spares != sparesNothing) && (st.lenient || !st.mustAge())
 	if s.ageing.has(slot) {
 		spares = min(spares, st.spares)
 	}
 
-	s.orderAgeing(slot, unsent, ageWithin, now)
+	s.orderAgeing(slot, why, within, now)
 	st.spares = spares
-	l.counters.aged.Add(1)
+	st.lenient = lenient
 }
 
 // rememberTold notes the invalidations of a slot that the twin has confirmed.

@@ -114,6 +114,70 @@ func TestATakeoverEndsNoSessionInEitherCluster(t *testing.T) {
 	}
 }
 
+// Its sessions are short, since only an entry that ends within ten minutes can be taken for an aged one.
+func TestSessionsOutlastARestartDuringTheAgeingAfterATakeover(t *testing.T) {
+	for name, atTwin := range map[string]bool{"of the twin": true, "of the replicas": false} {
+		t.Run(name, func(t *testing.T) {
+			story(t, func(w *world) {
+				east, west := w.pair(2, 1, w.withDisk(), invalidationsOnly)
+				ageing := east
+				if atTwin {
+					ageing = west
+				}
+
+				sessions := keys("session:", 50)
+				ageing.set("in", 5*time.Minute, sessions...)
+				ageing.set("cached", time.Hour, besides(sessions)...)
+				pass(forgotten)
+
+				if !atTwin {
+					west.do("DELPREFIX purged:")
+					pass(time.Second)
+				}
+				east.crash(2)
+				pass(warm)
+				ageing.restart(1)
+
+				for range 3 {
+					pass(30 * time.Second)
+					for _, key := range sessions {
+						ageing.want("1", "EXPIRE "+key+" 300")
+					}
+				}
+			})
+		})
+	}
+}
+
+// besides returns for each key an undeclared one in the same slot.
+func besides(keys []string) (others []string) {
+	for _, key := range keys {
+		others = append(others, "beside:{"+key+"}")
+	}
+
+	return others
+}
+
+func TestATakeoverAfterAFlushEndsNoLaterSession(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(2, 1, invalidationsOnly)
+		sessions := keys("session:", 50)
+		west.set("cached", time.Hour, besides(sessions)...)
+		pass(forgotten)
+
+		east.Do("east2", "FLUSHALL")
+		pass(warm)
+		west.set("in", time.Hour, sessions...)
+		pass(forgotten)
+
+		east.crash(2)
+		pass(warm)
+		if got := west.outliving(30*time.Minute, sessions); got != len(sessions) {
+			w.Errorf("%d of %d sessions that began after the flush have kept their TTL, want all", got, len(sessions))
+		}
+	})
+}
+
 func TestCopiesAgeIfTheTwinCannotNameItsRecentChanges(t *testing.T) {
 	story(t, func(w *world) {
 		east, west := w.pair(2, 1)
