@@ -121,9 +121,9 @@ current rate limits, and how many more reads would reach the origin.`,
 	add := query(&cobra.Command{
 		Use: "add [ADDR]...", Short: "Plan adding nodes", Args: cobra.ArbitraryArgs,
 		Example: "  ringcache cluster plan add --count 2\n  ringcache cluster plan add 10.0.0.4:7001",
-		Long: `Plan adding nodes. The plan is exact if you give the addresses that they will advertise
-and they will have data-dir off. Otherwise their IDs are not known yet, and they will
-take different slots, but about as many.`,
+		Long: `Plan adding nodes. Their IDs are not known yet, so they will take different slots, but
+about as many. Only nodes with data-dir off take these very slots, if you give the
+addresses that they will advertise.`,
 	}, func(ctx context.Context, c *controlclient.Client, args []string) (controlapi.Plan, error) {
 		if err := checkAddrs(args); err != nil {
 			return controlapi.Plan{}, usage(err)

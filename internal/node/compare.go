@@ -90,25 +90,27 @@ func (d *difference) lasts(encoded []byte, now time.Time) bool {
 // catchUp is called with a peer's View, encoded, and its members while it disagrees
 // with this node.
 func (h *handovers) catchUp(from topology.NodeID, encoded []byte, theirs []topology.Member) {
-	own, gossip, differs := h.n.View(), "", false
-
-	// Gossip checks no password. A stranger, such as a member of a cluster that took this node for its crashed
-	// predecessor, is contacted as a seed instead.
-	if _, isMember := own.Index(from); !isMember {
-		return
-	}
-
+	own, differs := h.n.View(), false
+	var sender *topology.Member
 	for i := range theirs {
 		m := &theirs[i]
 		if m.ID == from {
-			gossip = m.Gossip
+			sender = m
 		}
 		if j, known := own.Index(m.ID); known {
 			o := own.Member(j)
 			differs = differs || o.Boot != m.Boot || o.Sequence != m.Sequence
 		}
 	}
-	if differs && gossip != "" && h.differs.lasts(encoded, time.Now()) {
-		h.n.membership().Exchange(gossip)
+	if !differs || (sender == nil) || (sender.Gossip == "") || !h.differs.lasts(encoded, time.Now()) {
+		return
+	}
+
+	// Gossip checks no password. So a process that is no member here, such as the successor of one that has
+	// crashed, is contacted as a seed is.
+	if i, known := own.Index(from); known && (own.Member(i).Boot == sender.Boot) {
+		h.n.membership().Exchange(sender.Gossip)
+	} else {
+		h.n.meet(sender.Addr())
 	}
 }

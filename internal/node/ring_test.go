@@ -108,7 +108,7 @@ func TestRingPlan(t *testing.T) {
 		t.Errorf("%d slots and %d keys after it, want 16384 and %d", slots, keys, st.Keys)
 	}
 	p = ask[controlapi.Plan](t, n, 2, "PLAN ADD ADDR 127.0.0.1:7002 ADDR 127.0.0.1:7003 WEIGHT 0.5")
-	if !p.Exact || p.Change != "add 2 of weight 0.5 127.0.0.1:7002 127.0.0.1:7003" || p.Slots < 7500 || p.Slots > 8900 {
+	if p.Exact || p.Change != "add 2 of weight 0.5 127.0.0.1:7002 127.0.0.1:7003" || p.Slots < 7500 || p.Slots > 8900 {
 		t.Errorf("%+v", p)
 	}
 	joiner := topology.Member{ID: controlapi.DerivedID("test", "127.0.0.1", 7002), State: topology.Active, Weight: 0.5, Host: "127.0.0.1", Port: 7002}

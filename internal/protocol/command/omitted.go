@@ -33,7 +33,7 @@ var omissions = []omission{
 	{"FUNCTION FCALL FCALL_RO",
 		"functions, because a node keeps no code over a restart; send the same Lua code with EVAL"},
 	{"SAVE BGSAVE BGREWRITEAOF LASTSAVE WAITAOF",
-		"snapshots and no append-only file, because old values must not come back; set data-dir to keep the entries over a clean restart"},
+		"snapshots and no append-only file, because old values must not come back; a node with a data-dir saves its entries when it stops"},
 	{"REPLICAOF SLAVEOF SYNC PSYNC REPLCONF FAILOVER SENTINEL",
 		"primaries and replicas, because every node owns slots and takes over by itself; set replicas for copies, and use `ringcache import` to copy from Redis"},
 	{"MIGRATE RESTORE-ASKING TRIMSLOTS SFLUSH",

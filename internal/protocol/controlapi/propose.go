@@ -84,7 +84,7 @@ func (pl Planner) Propose(args []string) (*Proposal, error) {
 }
 
 // planAdd adds members. One whose address is given has the ID that it will have
-// without a data directory, so that the plan is exact; others get one of their own.
+// without a data directory, so that the plan holds for such a node; others get one of their own.
 func (pl Planner) planAdd(p *Proposal, members []topology.Member, args []string) ([]topology.Member, error) {
 	count, weight := 0, 1.0
 	zone := ""
@@ -119,7 +119,7 @@ func (pl Planner) planAdd(p *Proposal, members []topology.Member, args []string)
 	if len(addrs) > maxPlanned {
 		return nil, fmt.Errorf("%d addresses, limit %d", len(addrs), maxPlanned)
 	}
-	p.exact = len(addrs) == count
+	p.exact = false // a node with a data directory, which is the default, draws its ID
 	p.change = fmt.Sprintf("add %d of weight %g", count, weight)
 	for i := range count {
 		m := topology.Member{State: topology.Active, Weight: weight, Zone: zone, Host: "new-" + strconv.Itoa(i+1), Boot: 1, Sequence: 1,

@@ -42,7 +42,7 @@ func TestRespawnedProcessWasGivenAllSlotsWhileItHadNothing(t *testing.T) {
 		takesOver  bool
 	}{
 		"keep":               {"keep", feature.Current, true},
-		"fade":               {"fade", feature.Current, false},
+		"fade":               {"fade", feature.Current, true},
 		"an earlier release": {"keep", feature.Outages, false},
 	} {
 		t.Run(name, func(t *testing.T) {

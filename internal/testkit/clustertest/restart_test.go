@@ -46,6 +46,7 @@ func (l lateJoin) Join(ctx context.Context) (int, error) {
 // and is not sent round in a circle.
 func TestRestartBeforeAnybodyNoticed(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = withoutReplicas // with them, a process that is back empty gives its place up
 		a := s.Add("a", "a")
 		s.Add("b", "a")
 		c := s.Add("c", "a")

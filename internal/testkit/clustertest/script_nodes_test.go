@@ -33,7 +33,7 @@ var scriptJobs = map[string]scriptCommand{
 
 // scriptCommands are the others.
 var scriptCommands = map[string]scriptCommand{
-	"cluster": {usage: "[rumours] [replicas=N] [steps=N] [placement=NAME] [maxvalue=SIZE] [seed=N]", opts: "replicas steps placement maxvalue seed", flags: "rumours", do: (*scriptRun).cluster},
+	"cluster": {usage: "[rumours] [fade] [replicas=N] [steps=N] [placement=NAME] [maxvalue=SIZE] [seed=N]", opts: "replicas steps placement maxvalue seed", flags: "rumours fade", do: (*scriptRun).cluster},
 
 	"spawn":  {usage: "NAME COMMAND [WORD...]", least: 2, free: true, do: (*scriptRun).spawn},
 	"await":  {usage: "NAME", least: 1, do: (*scriptRun).await},
@@ -82,7 +82,7 @@ func (r *scriptRun) cluster(c *scriptCall) (string, error) {
 		return "", errors.New("a node was started already; allowed: as the first command")
 	}
 	if len(c.words) > 0 {
-		return "", fmt.Errorf("%q is unknown; allowed: rumours (membership is told by bury, tell, deaf and hear), and options", c.words[0])
+		return "", fmt.Errorf("%q is unknown; allowed: rumours (membership is told by bury, tell, deaf and hear), fade, and options", c.words[0])
 	}
 	if c.flag("rumours") {
 		r.s.Gossip = nil
@@ -99,6 +99,7 @@ func (r *scriptRun) cluster(c *scriptCall) (string, error) {
 		return nil
 	}
 	seed := 1
+	r.fades = c.flag("fade")
 	err := errors.Join(number("replicas", &r.replicas, 0, topology.MaxReplicas), number("steps", &r.steps, 1, 64), number("seed", &seed, 0, 1<<30))
 	r.rnd = rand.New(rand.NewPCG(uint64(seed), 1))
 	if text := c.opts["maxvalue"]; text != "" {
@@ -145,6 +146,9 @@ func (r *scriptRun) start(c *scriptCall) (job, error) {
 		}
 		n := r.s.Open(name, func(o *node.Options) {
 			o.Replicas, o.JoinSteps, o.MaxValue = cmp.Or(r.replicas, setting.NoReplicas), r.steps, r.maxValue
+			if r.fades {
+				fading(o)
+			}
 			o.Placement, o.Tokens, o.Bound = r.params.Placement, r.params.Tokens, r.params.Bound
 			if c.opts["id"] != "" {
 				o.ID = r.s.ID(c.opts["id"])

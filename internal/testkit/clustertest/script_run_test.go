@@ -21,6 +21,7 @@ type scriptRun struct {
 	begun    bool // a node was started: too late for cluster
 	params   topology.Params
 	replicas int
+	fades    bool
 	steps    int
 	maxValue int
 	rnd      *rand.Rand
@@ -73,7 +74,7 @@ type scriptCall struct {
 func (c *scriptCall) flag(name string) bool { return c.opts[name] == name }
 
 func newScriptRun(s *Sim) *scriptRun {
-	r := &scriptRun{s: s, clocks: NewClocks(), rnd: rand.New(rand.NewPCG(1, 1)), keys: map[string]string{}, taken: map[uint16]bool{},
+	r := &scriptRun{s: s, replicas: 1, clocks: NewClocks(), rnd: rand.New(rand.NewPCG(1, 1)), keys: map[string]string{}, taken: map[uint16]bool{},
 		written: map[string]string{}, blocked: map[[2]string]bool{}, jobs: map[string]chan outcome{}}
 	s.Clock = r.clocks.Of
 	s.Gossip = NewGossipNet(s.Net)

@@ -109,7 +109,7 @@ func TestSettingsWithTheSameEffectRaiseNoNote(t *testing.T) {
 
 		log := joinWith(t, s, "b", map[string]string{
 			"notify-keyspace-events": "xE", "policy": "allkeys-lru", "compress": "b:*;a:*", "script-time": "2000ms", "spared-collections": "0%",
-			"after-crash": "fade", "takeover-after": "0", "hold-down": "3s",
+			"after-crash": "keep", "takeover-after": "5000ms", "hold-down": "3s",
 			"max-memory": "32mb", "weight": "0.5", "zone": "other", "max-clients": "500", "slowlog-max-len": "9",
 		})
 		if st := statusAtA(t, s); len(st.Differing) > 0 || strings.Contains(log.String(), "differ") {

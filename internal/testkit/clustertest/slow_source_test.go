@@ -26,6 +26,7 @@ func (c laggingConn) Write(b []byte) (int, error) {
 func TestSlowPreviousOwnerDelayedAllRequests(t *testing.T) {
 	const keys, reads = 20_000, 10_000
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = withoutReplicas // or the keys would be at b before their slots
 		s.Add("a")
 		r, err := respclient.NewRouter(respclient.RouterOptions{Conn: respclient.Options{Dialer: s.Net.Dialer("client")},
 			Seeds: []string{"a:7001"}, Timeout: 5 * time.Second})
@@ -37,6 +38,7 @@ func TestSlowPreviousOwnerDelayedAllRequests(t *testing.T) {
 			call(t, r, "SET", fmt.Sprint("key:", i), "v")
 		}
 		s.Change = func(o *node.Options) {
+			withoutReplicas(o)
 			o.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
 				c, err := s.Net.Dialer("b")(ctx, addr)
 				if err != nil {

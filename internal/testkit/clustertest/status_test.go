@@ -25,7 +25,7 @@ func (s watchedSim) filled() int64 {
 func TestStatusWasSilentAboutTheKeysOfACrash(t *testing.T) {
 	for name, away := range map[string]float64{"taken for dead": 20, "back at once": 0} {
 		t.Run(name, func(t *testing.T) {
-			withHistory(t, func(t *testing.T, s watchedSim) {
+			withHistoryOf(t, withoutReplicas, func(t *testing.T, s watchedSim) {
 				keys := s.filled()
 				s.Kill("b")
 				s.pass(away)
@@ -62,7 +62,7 @@ func TestStatusWasSilentAboutFading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := watchedSim{Sim: NewSim(t), t: t}
 		defer s.Close()
-		s.Change = func(o *node.Options) { o.Replicas = 1 }
+		s.Change = fading
 		s.Add("a")
 		s.Add("b", "a")
 		s.Add("c", "a")

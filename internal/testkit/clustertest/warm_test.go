@@ -68,7 +68,7 @@ func TestWarmRestart(t *testing.T) {
 			if keys := keysOf(b, ofB); keys != len(ofB) {
 				t.Fatalf("%d of %d keys are back", keys, len(ofB))
 			}
-			if keys := b.Node.Engine().Stats().Keys; keys != int64(len(ofB)) {
+			if keys := b.Node.Engine().Stats().ServedKeys; keys != int64(len(ofB)) {
 				t.Fatalf("b has %d keys", keys)
 			}
 			if owned := slotsOf(a, "b"); len(owned) != len(ofB) {
