@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -293,7 +294,7 @@ func TestRestartInPlaceNeedsNoSeed(t *testing.T) {
 	contains(t, third.restart(exitOK), "1 of 1 members")
 }
 
-func TestRestartInPlaceLostKeysInSilence(t *testing.T) {
+func TestRestartInPlaceKeepsValuesAboveALoweredLimit(t *testing.T) {
 	n := newInstalled(t, freePorts(t, 1)).start()
 	clusterCmd(t, n.addr, "wait", "--healthy")
 	contains(t, call(t, n.addr, "SET small v"), "OK")
@@ -304,7 +305,10 @@ func TestRestartInPlaceLostKeysInSilence(t *testing.T) {
 	}
 
 	n.configure("max-value: 4kb")
-	contains(t, n.restart(exitOK, "--force"), "lost about 1 of its 2 keys")
+	n.restart(exitOK)
+	if got := call(t, n.addr, "STRLEN large"); got != ":8192" {
+		t.Errorf("the large value has the length %s, want 8192", got)
+	}
 }
 
 func TestRestartInPlaceWithoutThePasswordIsRefused(t *testing.T) {
@@ -320,4 +324,15 @@ func TestRestartInPlaceWithoutThePasswordIsRefused(t *testing.T) {
 	last.configure()
 	_, stderr := runTo(t, exitFailed, command(t, nil, "cluster", "restart", last.addr, "--addr", first.addr, "--password", "sesame"))
 	contains(t, stderr, "it would have no password")
+}
+
+func TestRestartInPlaceSaysHowManyKeysItLost(t *testing.T) {
+	n := newInstalled(t, freePorts(t, 1)).start()
+	clusterCmd(t, n.addr, "wait", "--healthy")
+	for i := range 100 {
+		contains(t, call(t, n.addr, "SET k"+strconv.Itoa(i)+" "+strings.Repeat("v", 200<<10)), "OK")
+	}
+
+	n.configure("max-memory: 8mb")
+	contains(t, n.restart(exitOK, "--force"), "lost about", "of its 100 keys")
 }

@@ -122,7 +122,7 @@ func restartUnderLoad(t *testing.T, options respclient.Options, flags []string, 
 	base := freePorts(t, 3)
 	var nodes []*installed
 	for i := range 3 {
-		nodes = append(nodes, newInstalled(t, base+i, append(settings, "seeds: "+devAddr(base))...).start())
+		nodes = append(nodes, newInstalled(t, base+i, append(settings, "restart-handover: off", "seeds: "+devAddr(base))...).start())
 	}
 	healthy := append([]string{"wait", "--healthy", "--nodes", "3"}, flags...)
 	clusterCmd(t, nodes[0].addr, healthy...)

@@ -139,7 +139,7 @@ func TestFullNodesLostTheirHotSet(t *testing.T) {
 				hot = c.read(hot)
 			}
 			before := int(clusterJSON[controlapi.Status](t, c.addrs[0], "status").Keys)
-			if before >= len(written) || len(hot) < len(written)/10 {
+			if before >= len(written) || len(hot) < before/6 {
 				t.Fatalf("the nodes are not full: they have %d of %d keys, and %d hot ones", before, len(written), len(hot))
 			}
 			tc.act(c)

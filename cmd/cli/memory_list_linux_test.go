@@ -80,7 +80,7 @@ func TestRestartInPlaceEvictedForTheChangeList(t *testing.T) {
 	}
 	base := freePorts(t, 2)
 	seeds := fmt.Sprintf("seeds: [%q, %q]", devAddr(base), devAddr(base+1))
-	n := newInstalled(t, base, seeds).start()
+	n := newInstalled(t, base, seeds, "replicas: 0", "restart-handover: off").start() // either would cost cold keys
 
 	value := make([]byte, 100)
 	for written := 0; written < 550_000; {
@@ -93,7 +93,7 @@ func TestRestartInPlaceEvictedForTheChangeList(t *testing.T) {
 
 	// The join must be large enough to book its heap ahead. A smaller one evicts when that has been measured,
 	// which can be during the restart.
-	newInstalled(t, base+1, seeds, "weight: 0.25", "join-steps: 1").start()
+	newInstalled(t, base+1, seeds, "replicas: 0", "restart-handover: off", "weight: 0.25", "join-steps: 1").start()
 	keys := func() int {
 		return int(clusterJSON[controlapi.Status](t, n.addr, "wait", "--healthy", "--nodes", "2").Keys)
 	}

@@ -171,7 +171,10 @@ func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID,
 		return v, err
 	}
 
-	if err == nil || lane != Keys { // a key is waited for only briefly: that proves nothing
+	// A refusal of copies may come from another process at the member's address. Streams ask again and again, so
+	// it would keep a crashed member alive for good.
+	refused := (err == nil) && (lane == Copies) && (v.Kind == resp.Error)
+	if !refused && (err == nil || lane != Keys) { // a key is waited for only briefly: that proves nothing
 		l.Report(ctx, to, err)
 	}
 	if silent(ctx, err) {

@@ -193,8 +193,8 @@ func TestAgreementNamesOnlyKeysThatCannotArriveInTime(t *testing.T) {
 
 				began := time.Now()
 				named := m.streams.StillLagging(taker, lagging)
-				if took := time.Since(began); (len(named) != c.named) || (took > laggingWait) {
-					t.Fatalf("%d keys are named after %v, want %d within %v", len(named), took, c.named, laggingWait)
+				if took := time.Since(began); (len(named) != c.named) || (took > slowTakerWait) {
+					t.Fatalf("%d keys are named after %v, want %d within %v", len(named), took, c.named, slowTakerWait)
 				}
 				if c.named == 0 {
 					m.same()

@@ -48,6 +48,7 @@ func TestWarmRestartInAMoveLostTheExported(t *testing.T) {
 // TestExportedContentIsDroppedInTime: a taker that never comes does not keep memory.
 func TestExportedContentIsDroppedInTime(t *testing.T) {
 	inMoveWith(t, withoutReplicas, set(), func(t *testing.T, m *move) {
+		m.Net.Block("b", "a", true) // a pause alone would end in time
 		pass(9 * time.Minute)
 		if n := m.a.Node.Engine().Stats().Keys; n != 1 {
 			t.Fatalf("after 9 minutes a has %d keys", n)
@@ -56,6 +57,8 @@ func TestExportedContentIsDroppedInTime(t *testing.T) {
 		if n := m.a.Node.Engine().Stats().Keys; n != 0 {
 			t.Fatalf("after more than 10 minutes a has %d keys", n)
 		}
+
+		m.Net.Block("b", "a", false)
 		wantText(t, m.Do("b", "GET", m.key), "")
 	})
 }

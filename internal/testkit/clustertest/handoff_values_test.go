@@ -21,6 +21,10 @@ func TestValuesWhileNodesComeAndGo(t *testing.T) {
 	}
 }
 
+// replicasCatchUp precedes each crash, which may undo the writes that have not reached their replica. For a slot that
+// has just moved, the holder accepts none in the first three seconds.
+const replicasCatchUp = 5 * time.Second
+
 func valuesWhileNodesComeAndGo(t *testing.T, seed uint64, rounds int, change func(*node.Options)) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		s.Change = change
@@ -93,7 +97,7 @@ func valuesWhileNodesComeAndGo(t *testing.T, seed uint64, rounds int, change fun
 					done <- nil
 				}()
 			default: // restart faster than detection
-				pass(time.Second) // a crash may undo the writes that have not reached their replica
+				pass(replicasCatchUp)
 				s.Kill(name)
 				n := s.Open(name, nil, "a:7001")
 				go func() { done <- n.Node.Start(context.Background()) }()
@@ -110,7 +114,7 @@ func valuesWhileNodesComeAndGo(t *testing.T, seed uint64, rounds int, change fun
 				}
 			}
 			if !alive[name] {
-				pass(time.Second) // a drain that ran out of time ends as a crash does
+				pass(replicasCatchUp) // a drain that ran out of time ends as a crash does
 				s.Kill(name)
 			}
 			use(100)

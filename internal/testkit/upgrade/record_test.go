@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -79,6 +80,10 @@ func TestTheLastReleaseHasLeftAllItsArchives(t *testing.T) {
 	}
 
 	archives, _ := filepath.Glob(filepath.Join(storedDir, "*-"+latest(t)[:7]+".zip"))
+
+	// That one was written with a setting that no later release has.
+	archives = slices.DeleteFunc(archives, func(name string) bool { return strings.HasPrefix(filepath.Base(name), "classes-") })
+
 	if want := 1 + len(stoppedClusters); len(archives) != want {
 		t.Errorf("it has left %q, want %d; run make record-release COMMIT=%s", archives, want, latest(t))
 	}

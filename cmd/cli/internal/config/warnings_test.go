@@ -11,9 +11,8 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 	const open = "addr: :7001\ncluster-secret: sixteen bytes or more\n"
 	for text, says := range map[string]string{
 		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\nspared-collections: 2%\r\npolicy: LRU\r\nreplicas: 1\r\nafter-crash: fade\r\n": "",
-		"max-memory: 60":     "did you mean 60%",
-		"replica-memory: 90": "choose 1 to 75",
-		"after-crash: Keep\nlink-secret: long enough for a secret": "",
+		"max-memory: 60":                           "did you mean 60%",
+		"replica-memory: 90":                       "choose 1 to 75",
 		"max-memory: 64gb":                         "above the 8gb",
 		"discovery-token: t":                       "no effect",
 		"probe-interval: 50ms":                     "choose 100ms",

@@ -1291,7 +1291,7 @@ RCUNAVAILABLE the node at {0} did not answer: {1}
 nobody would own any slot
 {0} would get {1} with a limit of {2}: it would evict
 {0} has paused its migrations
-{0} would drop about {1} keys when its drain-timeout of {2} is over: raise the pace with \`ringcache migrate rate\`, or give it weight 0 first
+{0} would drop up to {1} keys when its drain-timeout of {2} is over: raise the pace with \`ringcache migrate rate\`, or give it weight 0 first
 {0} has bad quotes or escapes; write "a key" or "a prefix"*
 {0} is ambiguous: put the * of a prefix after the quotes, and write \\x2a for a key that ends in one
 {0} is neither a key nor a prefix followed by *; there are no other wildcards, and special characters go in plain double quotes
@@ -1934,7 +1934,7 @@ CA 路径以本节点为准。
 将没有任何节点持有槽。
 {0} 将持有 {1}，而上限为 {2}，会发生淘汰。
 {0} 已暂停迁移。
-{0} 在 drain-timeout（{2}）到期时将丢弃约 {1} 个键。请用 ringcache migrate rate 提高速率，或先将其权重设为 0。
+{0} 在 drain-timeout（{2}）到期时将丢弃至多 {1} 个键。请用 ringcache migrate rate 提高速率，或先将其权重设为 0。
 {0} 的引号或转义有误；应写作 "键" 或 "前缀"*。
 {0} 有歧义：前缀的 * 应写在引号之后，键末尾的星号请写作 \\x2a。
 {0} 既不是键，也不是以 * 结尾的前缀。不支持其他通配符，特殊字符须放在英文双引号内。
