@@ -67,7 +67,7 @@ func TestBriefFreezeRationsTheNodeForAMinute(t *testing.T) {
 
 func TestFailedNodeRationsTheKeysOfOthers(t *testing.T) {
 	needsOwnNodes(t)
-	inWorld(t, 3, func(w *world) {
+	inWorldOf(t, clienttest.Options{Nodes: 3, Replicas: -1}, func(w *world) {
 		c := w.process(options{MaxStale: time.Minute})
 		nodes := w.Nodes()
 		lost := w.keysAt(nodes[0], "c", 60)

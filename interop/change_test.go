@@ -312,7 +312,7 @@ func (f *cluster) restartUnnoticed(victim *proc.Process) {
 // incarnation with an empty cache: it serves nothing old, takes its slots back
 // and disturbs no other.
 func TestRestartFasterThanDetection(t *testing.T) {
-	f := startCluster(t, 3)
+	f := startCluster(t, 3, "--replicas=0") // with them, the keys outlast the process
 	s := stores(t, f)[0]
 	before := owners(t, f)
 	victim := f.procs[1]
