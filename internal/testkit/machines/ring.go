@@ -86,7 +86,7 @@ func (o ringOperator) withoutFile(n node) []string {
 	if !l.Networked {
 		flags = append(flags, "--source-addr", o.m.set.host)
 	}
-	if (l.Replicas != 1) && !l.Single {
+	if !l.Single { // an earlier release has another default
 		flags = append(flags, "--replicas", strconv.Itoa(l.Replicas))
 	}
 

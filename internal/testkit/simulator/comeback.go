@@ -11,6 +11,9 @@ import (
 // joinSteps is the default of join-steps.
 const joinSteps = 8
 
+// refillsWait is how long keys without a class get no new replicas after a member has saved.
+const refillsWait = 30 * time.Second
+
 // comeBack restarts nodes by SIGTERM, all at once, and ends a node when the first of them has announced a step of its return.
 // Like trip, it has keys of its own, which nothing excuses.
 func (w *world) comeBack(a Act) bool {
@@ -32,6 +35,10 @@ func (w *world) comeBack(a Act) bool {
 
 	deletes := w.onTrippedKeys(witness, trippedKeys/4, "DEL")
 	pass(2 * calmAfter)
+	if !w.classes {
+		pass(refillsWait)
+	}
+
 	w.start(Act{Words: a.Words, Options: map[string]string{"together": "yes"}})
 	if !w.awaitStep(returning.machine, w.number(a.Options["step"], 1)) {
 		return false

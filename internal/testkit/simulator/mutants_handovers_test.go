@@ -117,7 +117,7 @@ var handoverMutants = []mutant{
 	{
 		name:  "an agreement names the keys that a slow taker is about to store",
 		file:  "replica/insync.go",
-		right: "!arrived && s.o.Kept && !backlogged",
+		right: "!arrived && !backlogged",
 		wrong: "false && backlogged",
 		pkg:   "replica",
 		test:  "TestAgreementWaitsForASlowTakerOfKeptCopies",
