@@ -329,10 +329,10 @@ func TestRestartInPlaceWithoutThePasswordIsRefused(t *testing.T) {
 func TestRestartInPlaceSaysHowManyKeysItLost(t *testing.T) {
 	n := newInstalled(t, freePorts(t, 1)).start()
 	clusterCmd(t, n.addr, "wait", "--healthy")
-	for i := range 100 {
-		contains(t, call(t, n.addr, "SET k"+strconv.Itoa(i)+" "+strings.Repeat("v", 200<<10)), "OK")
+	for i := range 400 {
+		contains(t, call(t, n.addr, "SET k"+strconv.Itoa(i)+" "+strings.Repeat("v", 50<<10)), "OK")
 	}
 
 	n.configure("max-memory: 8mb")
-	contains(t, n.restart(exitOK, "--force"), "lost about", "of its 100 keys")
+	contains(t, n.restart(exitOK, "--force"), "lost about", "of its 400 keys")
 }

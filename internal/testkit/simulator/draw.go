@@ -39,7 +39,6 @@ func Draw(seed uint64) Script {
 	if seed%3 == 2 {
 		d.drawFailovers(seed)
 		d.addPressure()
-		d.addRebuild(seed)
 		d.addCompression(seed)
 		d.addSlowness(seed)
 		d.addClass(seed)

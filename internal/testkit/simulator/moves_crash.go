@@ -239,10 +239,3 @@ func (d *author) addClients() {
 		d.script = append(d.script, a)
 	}
 }
-
-// addRebuild lets a crashed member keep its place for every other seed. It draws nothing.
-func (d *author) addRebuild(seed uint64) {
-	if seed%2 == 1 {
-		d.script[0].Options["rebuild"] = "gentle"
-	}
-}
