@@ -35,14 +35,14 @@ test-long: setup ## the same with models, simulations and loads at full size
 slow-tests: ## choose the tests that make test leaves out, by their timings in the last test, test-all or ci
 	go run ./internal/testkit/slowtests
 
-check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-check, vet, the three lints, invariants, race and fuzz
+check: fmt-check vet lint lint-workflows lint-js invariants race fuzz kept-scripts ## fmt-check, vet, the three lints, invariants, race, fuzz and kept-scripts
 
 # make test needs nothing of setup, which mostly waits for the network. Static analysis uses the
 # processors while tests wait for real clusters. Lint is one of the tests.
 ci: fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and check without the race detector
 	@$(call beside,setup,STRICT=1 $(MAKE) test)
 	@scripts/setup.sh --race
-	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
+	@$(call beside,vet lint-workflows lint-js,STRICT=1 TESTS_IN_GATE=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
 	@$(call beside,invariants,$(MAKE) fuzz FUZZTIME=3s)
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems
@@ -78,6 +78,10 @@ race: ## the short tests with the race detector, and the engine with pointer che
 race-all: ## all tests with the race detector
 	@scripts/setup.sh --race
 	@scripts/test.sh race-all -race -timeout 2h $(TESTFLAGS)
+
+.PHONY: kept-scripts
+kept-scripts: ## repeat all that the simulator has found before; the gate repeats half of it
+	go test -count=1 -timeout 1h -run '^TestOtherScripts$$' ./internal/testkit/simulator
 
 fuzz: ## run every fuzz target for FUZZTIME (5s)
 	@scripts/fuzz.sh $(FUZZTIME)

@@ -62,15 +62,33 @@ func trackingOptInAndNoLoop(t *testing.T, p *Proxy, c *conn) {
 }
 
 func trackingBroadcasts(t *testing.T, p *Proxy, c *conn) {
+	// The node that holds a key's replica may report its change once more, at any later time.
+	var reported []string
+	hears := func(want ...string) {
+		t.Helper()
+		for len(want) > 0 {
+			got := c.read(1)
+			if !slices.Contains(want, got) && !slices.Contains(reported, got) {
+				t.Fatalf("got %q, want one of %q", got, want)
+			}
+
+			want = slices.DeleteFunc(want, func(message string) bool { return message == got })
+			if strings.HasPrefix(got, "[invalidate [") {
+				reported = append(reported, got)
+			}
+		}
+	}
+
 	other := dial(t, p.Addr())
 	c.track("BCAST PREFIX {a} PREFIX {b}")
 	other.want("MSET other 1 {a}1 1 {b}1 1", "OK")
-	c.hears("[invalidate [{a}1]]", "[invalidate [{b}1]]")
+	hears("[invalidate [{a}1]]", "[invalidate [{b}1]]")
 	c.send("CLIENT TRACKING ON BCAST PREFIX {c}")
-	c.hears("OK", "[invalidate nil]")
+	hears("OK", "[invalidate nil]")
 	other.want("MSET {a}2 1 {c}1 1", "OK")
-	c.hears("[invalidate [{a}2]]", "[invalidate [{c}1]]")
-	c.want("RESET", "RESET")
+	hears("[invalidate [{a}2]]", "[invalidate [{c}1]]")
+	c.send("RESET")
+	hears("RESET")
 	eventually(t, "the connections to close", func() bool { return p.metric("tracking_clients") == 0 })
 }
 
