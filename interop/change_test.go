@@ -281,7 +281,7 @@ func TestLastNodeServesAllSlots(t *testing.T) {
 
 // restartUnnoticed kills a node and starts it again. The others are frozen until it listens, so
 // they never find its port closed, however slow the start is.
-func (f *cluster) restartUnnoticed(victim *proc.Process) {
+func (f *cluster) restartUnnoticed(victim *proc.Process, flags ...string) {
 	f.t.Helper()
 	for _, p := range f.procs {
 		if p == victim {
@@ -295,7 +295,7 @@ func (f *cluster) restartUnnoticed(victim *proc.Process) {
 	}
 
 	f.kill(victim)
-	spec := f.nodes.Spec(victim.Addr, f.addrs())
+	spec := f.nodes.Spec(victim.Addr, f.addrs(), flags...)
 	spec.NoWait = true
 	f.start(spec)
 
@@ -318,7 +318,7 @@ func TestRestartFasterThanDetection(t *testing.T) {
 	victim := f.procs[1]
 	keys := keyPerSlot()
 	each(t, keys, func(k string) error { return s.set(t.Context(), k, "old") })
-	f.restartUnnoticed(victim)
+	f.restartUnnoticed(victim, "--replicas=0")
 	var lost []string
 	for slot, k := range keys {
 		if before[slot] == victim.Addr {
