@@ -35,7 +35,8 @@ test-long: setup ## the same with models, simulations and loads at full size
 slow-tests: ## choose the tests that make test leaves out, by their timings in the last test, test-all or ci
 	go run ./internal/testkit/slowtests
 
-check: fmt-check vet lint lint-workflows lint-js invariants race fuzz kept-scripts ## fmt-check, vet, the three lints, invariants, race, fuzz and kept-scripts
+check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-check, vet, the three lints, invariants, race, fuzz and the simulator's kept scripts
+	go test -count=1 -timeout 1h -run '^TestOtherScripts$$' ./internal/testkit/simulator
 
 # make test needs nothing of setup, which mostly waits for the network. Static analysis uses the
 # processors while tests wait for real clusters. Lint is one of the tests.
@@ -78,10 +79,6 @@ race: ## the short tests with the race detector, and the engine with pointer che
 race-all: ## all tests with the race detector
 	@scripts/setup.sh --race
 	@scripts/test.sh race-all -race -timeout 2h $(TESTFLAGS)
-
-.PHONY: kept-scripts
-kept-scripts: ## repeat all that the simulator has found before; the gate repeats half of it
-	go test -count=1 -timeout 1h -run '^TestOtherScripts$$' ./internal/testkit/simulator
 
 fuzz: ## run every fuzz target for FUZZTIME (5s)
 	@scripts/fuzz.sh $(FUZZTIME)

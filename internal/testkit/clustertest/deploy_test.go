@@ -71,8 +71,10 @@ func (d deployment) lost(at string) (lost int) {
 func TestRollingDeployEvictedAlthoughThereWasRoom(t *testing.T) {
 	for _, byBytes := range []bool{false, true} {
 		simulate(t, func(t *testing.T, s *Sim) {
-			// Three nodes have room for 4,400 keys, less the quarter that replicas take.
-			d := deploy(t, s, 3300, func(o *node.Options) { o.StepsByBytes = byBytes })
+			d := deploy(t, s, 4400, func(o *node.Options) {
+				o.StepsByBytes = byBytes
+				withoutReplicas(o) // or there would be no room
+			})
 			s.Add("d", "a")
 			took := d.drain("b")
 
