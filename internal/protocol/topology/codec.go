@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -73,6 +74,7 @@ func appendView(dst []byte, p Params, members []Member, pins []ring.Pin) []byte 
 		dst = append(dst, record...)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(pins)))
+	dst = slices.Grow(dst, len(pins)*pinSize)
 	for _, pin := range pins {
 		// NewView has checked that the node is 40 hex digits.
 		id, _ := ParseNodeID(pin.Node)

@@ -94,6 +94,7 @@ func ResolvePins(records []PinRecord, members []Member) []ring.Pin {
 		presence[members[i].ID] = members[i].Presence()
 	}
 	var out []ring.Pin
+	names := nodeNames{}
 	var choices []choice
 	for i := range records {
 		r := &records[i]
@@ -115,10 +116,24 @@ func ResolvePins(records []PinRecord, members []Member) []ring.Pin {
 			count++
 		}
 		for k := count - 1; k >= 0; k-- {
-			out = append(out, ring.Pin{Slot: r.Slot, Node: choices[k].id.String()})
+			out = append(out, ring.Pin{Slot: r.Slot, Node: names.of(choices[k].id)})
 		}
 	}
 	return out
+}
+
+// nodeNames lets all pins of a node share one string. A node keeps several Views, and with a string for each
+// pin they would take megabytes from its entries.
+type nodeNames map[NodeID]string
+
+func (n nodeNames) of(id NodeID) string {
+	name, known := n[id]
+	if !known {
+		name = id.String()
+		n[id] = name
+	}
+
+	return name
 }
 
 // choice is a node of a pin.
@@ -204,6 +219,7 @@ func (v *View) canonicalPins(pins []ring.Pin) ([]ring.Pin, error) {
 		return nil, fmt.Errorf("%d pins, limit %d", len(pins), maxViewPins)
 	}
 	out := slices.Clone(pins)
+	names := nodeNames{}
 	for i, p := range out {
 		id, err := parseNodeID(p.Node)
 		if err != nil {
@@ -212,7 +228,7 @@ func (v *View) canonicalPins(pins []ring.Pin) ([]ring.Pin, error) {
 		if p.Slot >= ring.Slots {
 			faults = append(faults, fmt.Errorf("pin of slot %d: the last slot is %d", p.Slot, ring.Slots-1))
 		}
-		out[i].Node = id.String()
+		out[i].Node = names.of(id)
 	}
 	slices.SortStableFunc(out, func(a, b ring.Pin) int { return cmp.Compare(a.Slot, b.Slot) })
 	full := map[string]bool{}
@@ -221,7 +237,7 @@ func (v *View) canonicalPins(pins []ring.Pin) ([]ring.Pin, error) {
 			full[m.ID.String()] = true
 		}
 	}
-	var kept []ring.Pin
+	kept := slices.Grow([]ring.Pin(nil), len(out))
 	for begin := 0; begin < len(out); {
 		end := begin + 1
 		for end < len(out) && out[end].Slot == out[begin].Slot {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -268,4 +269,38 @@ func TestPinChoices(t *testing.T) {
 	if _, err := NewView(Params{}, nil, members, make([]ring.Pin, maxViewPins+1)); err == nil || !strings.Contains(err.Error(), "81921 pins, limit 81920") {
 		t.Error(err)
 	}
+}
+
+// A node keeps about ten Views. What they take beyond the runtime's grant displaces entries, and degrades a small node.
+func TestAViewWithEverySlotPinnedTakesLittleMemory(t *testing.T) {
+	const (
+		views     = 10
+		mostBytes = 600 << 10
+	)
+
+	members := testMembers(2)
+	records := make([]PinRecord, ring.Slots)
+	for slot := range records {
+		records[slot] = PinRecord{Slot: uint16(slot), Nodes: []NodeID{members[0].ID}}
+	}
+
+	liveBytes := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+
+		return int64(m.HeapAlloc)
+	}
+
+	before := liveBytes()
+	var kept [views]*View
+	for i := range kept {
+		kept[i] = mustView(t, Params{}, members, ResolvePins(records, members)...)
+	}
+
+	if each := (liveBytes() - before) / views; each > mostBytes {
+		t.Errorf("a View takes %d bytes, the limit is %d", each, mostBytes)
+	}
+	runtime.KeepAlive(kept)
+	runtime.KeepAlive(records)
 }

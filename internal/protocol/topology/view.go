@@ -66,15 +66,14 @@ type OwnedRange struct {
 
 // View is one state of the cluster: its members and the owner of every slot.
 type View struct {
-	params   Params
-	members  []Member // sorted by ID, each ID once
-	pins     []ring.Pin
-	encoding []byte // canonical; hash is that of these bytes
-	hash     uint64
-	epoch    Epoch
-	owners   ring.Table // member indexes
-	counts   []int      // slots per member
-	ranges   []OwnedRange
+	params  Params
+	members []Member // sorted by ID, each ID once
+	pins    []ring.Pin
+	hash    uint64 // of the canonical encoding
+	epoch   Epoch
+	owners  ring.Table // member indexes
+	counts  []int      // slots per member
+	ranges  []OwnedRange
 
 	place ring.Placement
 
@@ -99,9 +98,8 @@ func NewView(p Params, place ring.Placement, members []Member, pins []ring.Pin) 
 	if fault := errors.Join(v.checkParams(), v.checkMembers(), pinFault); fault != nil {
 		return nil, fmt.Errorf("%w: view: %w", errs.ErrConfig, fault)
 	}
-	v.encoding = appendView(nil, v.params, v.members, v.pins)
 	v.successors.known = make([]atomic.Bool, len(v.members))
-	v.hash = xxh3.Hash(v.encoding)
+	v.hash = xxh3.Hash(v.AppendBinary(nil))
 	for i := range v.members {
 		v.epoch = max(v.epoch, Epoch(v.members[i].Sequence))
 	}
@@ -223,4 +221,4 @@ func (v *View) Owned() int {
 }
 
 // AppendBinary appends the canonical encoding, of which Hash is the hash.
-func (v *View) AppendBinary(dst []byte) []byte { return append(dst, v.encoding...) }
+func (v *View) AppendBinary(dst []byte) []byte { return appendView(dst, v.params, v.members, v.pins) }
