@@ -70,6 +70,8 @@ var Limits = []Limit{
 
 	{Path: "internal/protocol/absence", NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "who is absent follows from Views or events alone, so that nodes and findings agree"},
+	{Path: "internal/protocol/changes", NoStd: []string{"net", "time", "context", "sync"}, NoGo: true,
+		Why: "the rule is a pure function of two histories, so that a model can try every order of events"},
 	{Path: "internal/protocol/command", NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "the command table is data; server, client and node all read it"},
 	{Path: "internal/protocol/controlapi", NoStd: []string{"context"}, NoGo: true,

@@ -1,0 +1,64 @@
+package changes
+
+import "slices"
+
+// Unite returns the History with which an owner serves, from those of all copies, its own among them.
+// They come in the order of their sizes, the largest first. The result then judges the entries of each.
+//
+// If two copies are each behind a floor of the other, the floors would remove both. So the larger is spared,
+// and fades instead.
+func Unite(owner Writer, now Stamp, copies ...*History) *History {
+	united := &History{}
+
+	var spared []sweep
+	for _, next := range copies {
+		if next.isBehindFloor(united) && united.isBehindFloor(next) {
+			next = next.Clone()
+			spared = append(spared, next.removeUnseenFloors(united.position)...)
+		}
+
+		united.Learn(next)
+	}
+
+	// The owner's stamp may move only now. Its own copy can be the last, and would else count as seen.
+	united.Advance(owner, now)
+	for _, s := range spared {
+		united.doubt(owner, now, Doubt{Scope: s.scope, before: s.before})
+	}
+
+	return united
+}
+
+func isFloor(s sweep) bool { return s.kind == floor }
+
+// isBehindFloor tells whether h lacks changes that other can no longer name.
+func (h *History) isBehindFloor(other *History) bool {
+	return slices.ContainsFunc(other.position.last, func(last Dot) bool {
+		return slices.ContainsFunc(other.unseenBy(h.position, last).sweeps, isFloor)
+	})
+}
+
+// unseenBy returns the changes of one Writer that h has and a holder lacks. last is from h's position.
+func (h *History) unseenBy(holder Position, last Dot) log {
+	return h.logs[last.Writer].after(holder.seenOf(last))
+}
+
+// removeUnseenFloors takes the floors out of h that a holder is behind, and returns them.
+func (h *History) removeUnseenFloors(holder Position) (removed []sweep) {
+	for _, last := range h.position.last {
+		seen := holder.seenOf(last)
+
+		l := h.logs[last.Writer]
+		l.sweeps = slices.DeleteFunc(l.sweeps, func(s sweep) bool {
+			unseen := isFloor(s) && (s.stamp > seen)
+			if unseen {
+				removed = append(removed, s)
+			}
+
+			return unseen
+		})
+		h.setLog(last.Writer, l)
+	}
+
+	return removed
+}
