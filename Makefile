@@ -32,18 +32,18 @@ test-long: setup ## the same with models, simulations and loads at full size
 	@RINGCACHE_LONG=1 MODULES='$(MODULES)' scripts/test.sh test-long -timeout 4h $(TESTFLAGS)
 
 .PHONY: slow-tests
-slow-tests: ## choose the tests that make test leaves out, by their timings in the last test, test-all or ci
+slow-tests: ## choose the tests that test and ci leave out, by their timings in the last test, test-all, ci or check
 	go run ./internal/testkit/slowtests
 
-check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-check, vet, the three lints, invariants, race, fuzz and the simulator's kept scripts
-	go test -count=1 -timeout 1h -run '^TestOtherScripts$$' ./internal/testkit/simulator
+check: fmt-check vet lint lint-workflows lint-js invariants race fuzz setup ## fmt-check, vet, the three lints, invariants, race, fuzz, and the tests that are too slow for ci
+	@PART=slowest MODULES='$(MODULES)' scripts/test.sh test-slowest $(TESTFLAGS)
 
 # make test needs nothing of setup, which mostly waits for the network. Static analysis uses the
 # processors while tests wait for real clusters. Lint is one of the tests.
-ci: fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and check without the race detector
+ci: fmt-check build ## what a merge must pass: build, test-all without its slowest tests or unlisted skips, vet, the lints, invariants and fuzz
 	@$(call beside,setup,STRICT=1 $(MAKE) test)
 	@scripts/setup.sh --race
-	@$(call beside,vet lint-workflows lint-js,STRICT=1 TESTS_IN_GATE=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
+	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
 	@$(call beside,invariants,$(MAKE) fuzz FUZZTIME=3s)
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems

@@ -5,8 +5,8 @@
 #
 # MODULES     directories of the modules to test, the main module first (.)
 # ONLY, SKIP  patterns of the packages to test and to leave out
-# PART        first: the tests that need only Go and are not in scripts/slow-tests.txt; rest: the others.
-#             It divides only the main module. Without it, both run.
+# PART        first: the tests of the main module that need only Go and are not in scripts/slow-tests.txt;
+#             slowest: those in scripts/slowest-tests.txt; rest: the others. Without it, all run.
 # STRICT      if set, a skipped test fails unless scripts/skips.txt lists it
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -24,7 +24,7 @@ go build -o "$report" ./internal/testkit/testreport || exit
 
 # make slow-tests reads the seconds of each test. They say nothing under flags such as -short or -race.
 case "${*:2}${ONLY:-}${SKIP:-}${RINGCACHE_LONG:-}" in
-'' | -count=1) times="bin/$1.times" ;;
+'' | -count=1) times="bin/$1" ;;
 *) times= ;;
 esac
 
@@ -41,24 +41,37 @@ integration_tests() {
         done
 }
 
-# One list tells the first part what to leave out and the rest what to run. So no test runs twice,
-# and none is forgotten. It is named after its checksum, because go test caches results by the command of -exec.
-if [ -n "${PART:-}" ]; then
-    { grep '^\.' scripts/slow-tests.txt; integration_tests; } >"bin/later.$$"
-    later=bin/later-$(cksum <"bin/later.$$" | tr ' ' -)
-    mv "bin/later.$$" "$later"
-fi
+# save_list stores its input and prints the file's name. That is its checksum, because go test caches
+# results by the command of -exec.
+save_list() {
+    local list
+    list=$(cat)
+    set -- "bin/later-$(cksum <<<"$list" | tr ' ' -)"
+    echo "$list" >"$1.$$" && mv "$1.$$" "$1" && echo "$1"
+}
+
+# The same lists tell one part what to leave out and the next what to run. So no test runs twice, and none is forgotten.
+later_tests() { grep '^\.' scripts/slow-tests.txt; integration_tests; }
+slowest=scripts/slowest-tests.txt
+test_part="\"$PWD/scripts/test-part.sh\""
 
 main_flags=(-p $(($(getconf _NPROCESSORS_ONLN) + 1))) # some package is always waiting
 main_packages=(./...)
+nested_flags=(-count=1) # most tests of the other modules start programs
 case ${PART:-} in
 first)
-    main_flags+=(-exec "\"$PWD/scripts/test-part.sh\" -test.skip $later")
+    main_flags+=(-exec "$test_part -test.skip $(later_tests | save_list)")
     export TESTS_WITHOUT_PROGRAMS=1 # see redistest.Program
     ;;
 rest)
-    main_flags+=(-tags integration -exec "\"$PWD/scripts/test-part.sh\" -test.run $later")
-    main_packages=($(cut -d' ' -f1 "$later" | sort -u))
+    rest=$(later_tests | grep -vxFf "$slowest" | save_list)
+    main_flags+=(-tags integration -exec "$test_part -test.run $rest")
+    main_packages=($(cut -d' ' -f1 "$rest" | sort -u))
+    nested_flags+=(-exec "$test_part -test.skip $slowest")
+    ;;
+slowest)
+    main_flags+=(-count=1 -tags integration -exec "$test_part -test.run $slowest")
+    nested_flags+=(-exec "$test_part -test.run $slowest")
     ;;
 *) main_flags+=(-tags integration) ;;
 esac
@@ -68,13 +81,13 @@ unset PART
 run() {
     local dir own chosen timed packages status=0
     for dir; do
-        own=(-count=1) # most tests of the other modules start programs
+        own=("${nested_flags[@]}")
         chosen=(./...)
-        timed=
+        timed=${times:+$times-$(basename "$dir").times}
         if [ "$dir" = "$main" ]; then
             own=("${main_flags[@]}")
             chosen=("${main_packages[@]}")
-            timed=$times
+            timed=${times:+$times.times}
         fi
 
         packages=$(go list -C "$dir" -e "${chosen[@]}" | grep -E "${ONLY:-.}" | grep -vE "${SKIP:-^$}") &&

@@ -119,7 +119,7 @@ func TestUnlistedSkipFailsOnlyAStrictRun(t *testing.T) {
 	}
 }
 
-func TestBothPartsRunEachTestOnce(t *testing.T) {
+func TestThePartsRunEachTestOnce(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles test programs")
 	}
@@ -129,13 +129,15 @@ func TestBothPartsRunEachTestOnce(t *testing.T) {
 		return "package p\nimport \"testing\"\nfunc " + name + "(t *testing.T) { t.Fail() }\n"
 	}
 	out, _ := runMake(t, "parts", map[string]string{
-		"go.mod":                 "module m\ngo 1.26.0\n",
-		"scripts/experiments.mk": "parts:\n\t-@PART=first scripts/test.sh a\n\t@echo THE REST; PART=rest scripts/test.sh b\n",
-		"scripts/slow-tests.txt": "# A comment.\n\n. TestSlow\n",
-		"quick_test.go":          test("TestSlowOnlyByName"),
-		"slow_test.go":           strings.Replace(test("TestSlow"), "t.Fail()", `t.Error("the slow twin")`, 1),
-		"deep/twin_test.go":      strings.Replace(test("TestSlow"), "t.Fail()", `t.Error("the quick twin")`, 1),
-		"deep/tagged_test.go":    "//go:build integration\n\n" + test("TestTagged"),
+		"go.mod":                    "module m\ngo 1.26.0\n",
+		"scripts/experiments.mk":    "parts:\n\t-@PART=first scripts/test.sh a\n\t@echo THE REST\n\t-@PART=rest scripts/test.sh b\n\t@echo THE SLOWEST; PART=slowest scripts/test.sh c\n",
+		"scripts/slow-tests.txt":    "# A comment.\n\n. TestSlow\n. TestSlowest\n",
+		"scripts/slowest-tests.txt": "# A comment.\n\n. TestSlowest\n",
+		"slowest_test.go":           test("TestSlowest"),
+		"quick_test.go":             test("TestSlowOnlyByName"),
+		"slow_test.go":              strings.Replace(test("TestSlow"), "t.Fail()", `t.Error("the slow twin")`, 1),
+		"deep/twin_test.go":         strings.Replace(test("TestSlow"), "t.Fail()", `t.Error("the quick twin")`, 1),
+		"deep/tagged_test.go":       "//go:build integration\n\n" + test("TestTagged"),
 	})
 
 	first, _, _ := strings.Cut(out, "THE REST")
@@ -143,6 +145,11 @@ func TestBothPartsRunEachTestOnce(t *testing.T) {
 		if strings.Count(out, ran) != 1 || strings.Contains(first, ran) != inFirst {
 			t.Errorf("%q should appear once, in the first part: %v\n%s", ran, inFirst, out)
 		}
+	}
+
+	_, last, _ := strings.Cut(out, "THE SLOWEST")
+	if (strings.Count(out, "TestSlowest (") != 1) || !strings.Contains(last, "TestSlowest (") {
+		t.Errorf("the slowest test should appear once, in the last part\n%s", out)
 	}
 }
 

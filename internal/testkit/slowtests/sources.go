@@ -12,16 +12,16 @@ var (
 	integrationTag = regexp.MustCompile(`(?m)^//go:build.*integration`)
 )
 
-// findTests returns the tests that `make test` could run: those of the main module without the tag
-// integration. It reads the files of every system, so that the list is the same wherever it is made.
-func findTests(project fs.FS) ([]test, error) {
+// findTests returns all tests, or only those that `make test` could run: those of the main module without the
+// tag integration. It reads the files of every system, so that a list is the same wherever it is made.
+func findTests(project fs.FS, everywhere bool) ([]test, error) {
 	var tests []test
 	err := fs.WalkDir(project, ".", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 
-		if entry.IsDir() && outsideMainModule(project, file) {
+		if entry.IsDir() && isLeftOut(project, file, everywhere) {
 			return fs.SkipDir
 		}
 
@@ -30,7 +30,7 @@ func findTests(project fs.FS) ([]test, error) {
 		}
 
 		source, err := fs.ReadFile(project, file)
-		if err != nil || integrationTag.Match(source) {
+		if (err != nil) || (!everywhere && integrationTag.Match(source)) {
 			return err
 		}
 
@@ -49,7 +49,7 @@ func findTests(project fs.FS) ([]test, error) {
 	return tests, err
 }
 
-func outsideMainModule(project fs.FS, dir string) bool {
+func isLeftOut(project fs.FS, dir string, everywhere bool) bool {
 	if dir == "." {
 		return false
 	}
@@ -61,5 +61,5 @@ func outsideMainModule(project fs.FS, dir string) bool {
 
 	_, err := fs.Stat(project, dir+"/go.mod")
 
-	return err == nil
+	return (err == nil) && !everywhere
 }
