@@ -17,7 +17,10 @@ func fullDrill(t *testing.T, scenario string) Options {
 func TestRollingRestartOfFullNodesKeepsTheirKeys(t *testing.T) {
 	t.Parallel()
 	o := fullDrill(t, "rolling-seedless")
-	o.NoReplicas = true
+
+	// Half of all slots change hands at once, which takes a node's heap up to 10 MiB beyond its grant, the more the
+	// less CPU its collector gets. It evicts as much, whatever its size. On 16 MiB that would hide what the files do.
+	o.MaxMemory = "64mb"
 	o.Args = append(o.Args, "--join-steps=1")
 	r, err := Run(t.Context(), o)
 	if err != nil {
@@ -27,7 +30,7 @@ func TestRollingRestartOfFullNodesKeepsTheirKeys(t *testing.T) {
 	if len(r.Missed) > 0 {
 		t.Error(r.Missed, r.Summary.Check.Examples)
 	}
-	const fit = 2 * 16 << 20 / 4096
+	const fit = 2 * 64 << 20 / 4096
 	kept := r.Summary.Kept
 	if kept.All.Stored > fit || kept.All.Stored < fit/2 || kept.Control.Found < fit/2 {
 		t.Errorf("%#v, want on both sides about the %d keys that fit", kept, fit)

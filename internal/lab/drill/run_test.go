@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -62,7 +63,7 @@ func drilled(t *testing.T, o Options) *Report {
 
 func TestJoin(t *testing.T) {
 	t.Parallel()
-	r := drilled(t, short(t, "join"))
+	r := drilled(t, onlyReading(t, "join"))
 	if _, ok := r.Summary.Took["join"]; !ok {
 		t.Error("it is not told how long the join took")
 	}
@@ -71,15 +72,27 @@ func TestJoin(t *testing.T) {
 
 func TestLeave(t *testing.T) {
 	t.Parallel()
-	contentFollows(t, drilled(t, short(t, "leave")))
+	contentFollows(t, drilled(t, onlyReading(t, "leave")))
 }
 
-// contentFollows: without it the slots that move cost a tenth and more of the
-// hits. Where calls ran into their deadlines, the machine was too busy to tell.
+// onlyReading leaves the changes to the probe keys, so that every miss of the main load is a lost key. After a
+// delete of a hot key, all callers miss until one has stored it again, and more of them the slower a node is.
+func onlyReading(t *testing.T, scenario string) Options {
+	o := short(t, scenario)
+	o.Reads = 1
+
+	return o
+}
+
+// contentFollows allows no miss. A call that runs into its deadline is an error, and no miss.
 func contentFollows(t *testing.T, r *Report) {
 	t.Helper()
-	if s := r.Summary; s.WorstDrop > 3 && s.Errors == 0 {
-		t.Errorf("the hit ratio fell by %.2f points: keys did not follow their slots", s.WorstDrop)
+
+	for _, bin := range r.Bins {
+		hits := int64(math.Round(bin.Fault.HitRatio * float64(bin.Fault.Reads)))
+		if misses := bin.Fault.Reads - hits - bin.Fault.ReadErrors; misses > 0 {
+			t.Errorf("%d of %d reads from %.1f s on have missed: keys did not follow their slots", misses, bin.Fault.Reads, bin.From)
+		}
 	}
 }
 
