@@ -50,6 +50,7 @@ func (h *History) Advance(owner Writer, now Stamp) Stamp {
 }
 
 // Note records what one command, transaction or script has done, and gives all of it one stamp.
+// It copies the position, so it allocates.
 func (h *History) Note(owner Writer, now Stamp, records ...Record) {
 	stamp := h.Advance(owner, now)
 
@@ -64,7 +65,7 @@ func (h *History) Note(owner Writer, now Stamp, records ...Record) {
 // Flush records that the owner has removed all keys of a scope.
 func (h *History) Flush(owner Writer, now Stamp, scope Scope) {
 	stamp := h.Advance(owner, now)
-	h.addSweep(owner, sweep{stamp, removal, scope, stamp + ClearlyLater})
+	h.addSweep(owner, sweep{stamp: stamp, kind: removal, scope: scope, before: stamp + ClearlyLater})
 }
 
 func (h *History) addSweep(w Writer, s sweep) {
@@ -78,16 +79,9 @@ func (h *History) addSweep(w Writer, s sweep) {
 func (h *History) Learn(other *History) {
 	h.doubts = uniteDoubts(h, other)
 
-	before := h.position
 	for _, last := range other.position.last {
-		seen := before.seenOf(last)
-		if seen >= last.Stamp {
-			continue
-		}
+		news := other.unseenBy(h.position, last)
 
-		h.position = h.position.with(last)
-
-		news := other.logs[last.Writer].after(seen)
 		l := h.logs[last.Writer]
 		l.records = append(l.records, news.records...)
 		for _, s := range news.sweeps {
@@ -96,18 +90,22 @@ func (h *History) Learn(other *History) {
 		h.setLog(last.Writer, l)
 	}
 
-	h.position.horizon = max(before.horizon, other.position.horizon)
+	h.position = h.position.joined(other.position)
+}
+
+// unseenBy returns the changes of one Writer that h has and a holder lacks. last is from h's position.
+func (h *History) unseenBy(holder Position, last Dot) log {
+	return h.logs[last.Writer].after(holder.seenOf(last))
 }
 
 // Since returns h for a holder that is at a position: without what that holder has seen. What is left out
 // becomes a floor, so the result is safe with any holder, even one that has lost the message before it.
+//
+// The zero Position leaves nothing out. An agreement needs that, since the new owner judges other copies too.
 func (h *History) Since(holder Position) *History {
-	news := h.Clone()
-	news.Trim(holder)
-
-	for w, l := range news.logs {
-		l.compact()
-		news.logs[w] = l
+	news := &History{position: h.position, doubts: slices.Clone(h.doubts)}
+	for _, last := range h.position.last {
+		news.setLog(last.Writer, h.logs[last.Writer].since(holder.seenOf(last)))
 	}
 
 	return news

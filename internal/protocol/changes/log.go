@@ -39,7 +39,13 @@ type sweep struct {
 	stamp  Stamp
 	kind   sweepKind
 	scope  Scope
-	before Stamp // it spares entries that were set or created at this stamp or later
+	before Stamp  // it spares entries that were set or created at this stamp or later
+	lost   Writer // of a writeOff
+}
+
+// floorAt returns a floor of one kind for the changes up to a stamp.
+func floorAt(stamp Stamp, kind sweepKind, scope Scope) sweep {
+	return sweep{stamp: stamp, kind: kind, scope: scope, before: stamp + ClearlyLater}
 }
 
 type sweepKind uint8
@@ -51,6 +57,9 @@ const (
 	floor
 	// renewalFloor stands for trimmed renewals. Any of the keys may have a later deadline.
 	renewalFloor
+	// writeOff is a removal of the entries that may have missed the changes of a lost Writer. It spares a copy
+	// that has followed that Writer, which may have been only on the other side of a partition.
+	writeOff
 )
 
 // log has the changes of one Writer. Both lists are in the order of their stamps.
@@ -71,17 +80,49 @@ func (l log) after(stamp Stamp) log {
 	return log{l.records[records:], l.sweeps[sweeps:]}
 }
 
-// add inserts a sweep. Two floors of one kind and scope become one, so trimming does not lengthen a log.
-func (l *log) add(s sweep) {
-	same := func(old sweep) bool { return (s.kind != removal) && (old.kind == s.kind) && (old.scope == s.scope) }
-	if i := slices.IndexFunc(l.sweeps, same); i >= 0 {
-		s.stamp = max(s.stamp, l.sweeps[i].stamp)
-		s.before = max(s.before, l.sweeps[i].before)
-		l.sweeps = slices.Delete(l.sweeps, i, i+1)
+// upTo returns the part that after leaves out. It shares memory with l.
+func (l log) upTo(stamp Stamp) log {
+	later := l.after(stamp)
+
+	return log{l.records[:len(l.records)-len(later.records)], l.sweeps[:len(l.sweeps)-len(later.sweeps)]}
+}
+
+// newest returns the highest stamp in l; 0 if it is empty.
+func (l log) newest() (newest Stamp) {
+	if len(l.records) > 0 {
+		newest = l.records[len(l.records)-1].Stamp
+	}
+	if len(l.sweeps) > 0 {
+		newest = max(newest, l.sweeps[len(l.sweeps)-1].stamp)
 	}
 
-	earlier := len(l.sweeps) - len(l.after(s.stamp).sweeps)
-	l.sweeps = slices.Insert(l.sweeps, earlier, s)
+	return newest
+}
+
+// since returns a copy of the part above a stamp, with one floor for the rest. Its cost is that of the part.
+func (l log) since(stamp Stamp) log {
+	news := l.after(stamp).clone()
+	news.compact()
+
+	if leftOut := l.upTo(stamp).newest(); leftOut > 0 {
+		news.add(floorAt(leftOut, floor, Everything))
+	}
+
+	return news
+}
+
+// add inserts a sweep. Two floors of one kind and scope become one, so trimming does not lengthen a log.
+func (l *log) add(s sweep) {
+	if (s.kind == floor) || (s.kind == renewalFloor) {
+		same := func(old sweep) bool { return (old.kind == s.kind) && (old.scope == s.scope) }
+		if i := slices.IndexFunc(l.sweeps, same); i >= 0 {
+			s.stamp = max(s.stamp, l.sweeps[i].stamp)
+			s.before = max(s.before, l.sweeps[i].before)
+			l.sweeps = slices.Delete(l.sweeps, i, i+1)
+		}
+	}
+
+	l.sweeps = slices.Insert(l.sweeps, len(l.upTo(s.stamp).sweeps), s)
 }
 
 // trimRecords replaces the chosen records up to a stamp by floors. The scope must have all of their keys.
@@ -91,9 +132,10 @@ func (l *log) add(s sweep) {
 func (l *log) trimRecords(upTo Stamp, scope Scope, chosen func(Record) bool) {
 	var lastChange, lastRenewal Stamp
 
-	l.records = slices.DeleteFunc(l.records, func(r Record) bool {
+	older := l.upTo(upTo).records
+	kept := slices.DeleteFunc(older, func(r Record) bool {
 		switch {
-		case (r.Stamp > upTo) || !chosen(r):
+		case !chosen(r):
 			return false
 		case r.Kind == Renewed:
 			lastRenewal = r.Stamp
@@ -103,20 +145,26 @@ func (l *log) trimRecords(upTo Stamp, scope Scope, chosen func(Record) bool) {
 
 		return true
 	})
+	l.records = slices.Delete(l.records, len(kept), len(older))
+
+	// A log is trimmed to get memory back, and a slice keeps its array.
+	if len(l.records) < cap(l.records)/4 {
+		l.records = append([]Record(nil), l.records...)
+	}
 
 	if lastChange > 0 {
-		l.add(sweep{lastChange, floor, scope, lastChange + ClearlyLater})
+		l.add(floorAt(lastChange, floor, scope))
 	}
 	if lastRenewal > 0 {
-		l.add(sweep{lastRenewal, renewalFloor, scope, lastRenewal + ClearlyLater})
+		l.add(floorAt(lastRenewal, renewalFloor, scope))
 	}
 }
 
-// trim replaces all up to a stamp by at most two floors.
+// trim replaces all up to a stamp by at most two floors. Only write-offs stay, of which there is one for each
+// lost Writer: as a floor, one would cost that Writer and its followers their entries.
 func (l *log) trim(upTo Stamp) {
-	kept := l.after(upTo).sweeps
-	trimmed := l.sweeps[:len(l.sweeps)-len(kept)]
-	l.sweeps = slices.Clone(kept)
+	trimmed := l.upTo(upTo).sweeps
+	l.sweeps = slices.Clone(l.after(upTo).sweeps)
 
 	for _, s := range trimmed {
 		if s.kind == removal {

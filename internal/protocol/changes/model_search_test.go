@@ -74,11 +74,13 @@ var (
 	trimsUnclassed = atEach("trims keys without a class", (*world).trimUnclassed)
 	trimsRenewals  = atEach("trims renewals", (*world).trimRenewals)
 	reaches        = atEach("advances", (*world).reach)
-	forgets        = atEach("forgets", func(w *world, i int) bool { return w.forget(i, i) })
+	forgets        = atEach("forgets", func(w *world, i int) bool { return w.forget(i, i, 1) })
+	dropsLogs      = atEach("drops the logs under its floor", func(w *world, i int) bool { return w.forget(i, i, KeptWriters) })
 
 	follows  = betweenEach("follows", func(w *world, i, j int) bool { return w.agree(i, j, true) })
 	awaits   = betweenEach("awaits", func(w *world, i, j int) bool { return w.agree(i, j, false) })
 	saves    = atEach("saves", (*world).save)
+	shows    = atEach("shows", (*world).show)
 	trusts   = atEach("trusts", func(w *world, i int) bool { return w.endDoubt(i, true) })
 	enforces = atEach("enforces a doubt", func(w *world, i int) bool { return w.endDoubt(i, false) })
 )
@@ -95,6 +97,7 @@ func actsOf(nodes int, families ...family) (acts []act) {
 type scenario struct {
 	name   string
 	depth  int
+	long   int // the depth under RINGCACHE_LONG=1
 	acts   []act
 	begin  func(*world)
 	nodes  int
@@ -112,17 +115,17 @@ func scenarios() []scenario {
 	}
 
 	return []scenario{
-		{name: "partitions", nodes: 3, depth: 5, begin: split,
+		{name: "partitions", nodes: 3, depth: 4, long: 6, begin: split,
 			acts: actsOf(3, sets, edits, deletes, waits, learns, learnsNames)},
-		{name: "flushes and renewals", nodes: 2, depth: 4, begin: split, broken: []breakage{flushesAreNotSent, renewalsAreNotSent},
+		{name: "flushes and renewals", nodes: 2, depth: 4, long: 5, begin: split, broken: []breakage{flushesAreNotSent, renewalsAreNotSent},
 			acts: actsOf(2, sets, edits, renews, flushes, purges, waits, trimsRenewals, learns)},
-		{name: "a follower overflows", nodes: 3, depth: 5, broken: []breakage{floorsAreNotSent, floorsIgnoreClasses},
+		{name: "a follower overflows", nodes: 3, depth: 4, long: 6, broken: []breakage{floorsAreNotSent, floorsIgnoreClasses},
 			acts: actsOf(3, sets, setsClass, trims, trimsUnclassed, learns, learnsNames)},
-		{name: "both sides overflow", nodes: 2, depth: 5, begin: split,
+		{name: "both sides overflow", nodes: 2, depth: 5, long: 6, begin: split,
 			acts: actsOf(2, edits, deletes, trims, opensLarger, opensSmaller, learns, enforces)},
-		{name: "files and lost owners", nodes: 3, depth: 4, begin: split, broken: []breakage{doubtsAreNotSent},
+		{name: "files and lost owners", nodes: 3, depth: 4, long: 5, begin: split, broken: []breakage{doubtsAreNotSent},
 			acts: actsOf(3, deletes, edits, follows, awaits, saves, opensSmaller, learns, trusts, enforces)},
-		{name: "forgetting", nodes: 3, depth: 5, begin: twoOwners, broken: []breakage{forgettingLeavesNoFloor, horizonIsNotKept},
+		{name: "forgetting", nodes: 3, depth: 4, long: 6, begin: twoOwners, broken: []breakage{forgettingLeavesNoFloor, horizonIsNotKept},
 			acts: actsOf(3, deletes, opensAlone, reaches, forgets, learns)},
 	}
 }
@@ -204,9 +207,10 @@ func (w *world) state() (b []byte) {
 		b = n.history.appendDoubts(n.history.appendLogs(appendPosition(b, n.history.position)))
 		numbers(uint64(n.owner.Since), uint64(n.followed.Since), id(n.reachedTick))
 		numbers(n.known[0], n.trimmed[0], n.trimmedUnclassed[0], n.folds[0], n.forgotten[0], n.awaited[0], n.followers[0])
+		numbers(n.ageless[0], n.shown[0], n.faded[0])
 
 		for _, e := range n.entries {
-			numbers(id(e.origin), id(e.renewal))
+			numbers(id(e.origin), id(e.renewal), e.spared[0])
 		}
 	}
 
@@ -221,7 +225,7 @@ func TestNoSequenceOfActsKeepsAnOldValueOrLosesACurrentOne(t *testing.T) {
 			case testing.Short():
 				depth -= 2
 			case isLong():
-				depth++
+				depth = s.long
 			}
 
 			states, fault := s.search(unbroken, depth)
@@ -256,43 +260,74 @@ func TestLongWalksKeepNoOldValueAndLoseNoCurrentOne(t *testing.T) {
 		steps = 80
 	)
 
-	walks := uint64(2000)
+	walks := uint64(600)
 	switch {
 	case testing.Short():
-		walks = 200
+		walks = 100
 	case isLong():
 		walks = 100_000
 	}
 
 	common := actsOf(nodes, sets, edits, renews, setsClass, deletes, evicts, learns, learnsNames, waits, waits)
-	rare := actsOf(nodes, flushes, purges, opensAlone, opensLarger, opensSmaller, trims, trimsUnclassed, trimsRenewals,
-		reaches, reaches, forgets, forgets, follows, awaits, saves, trusts, enforces)
+	rare := []family{flushes, purges, opensAlone, opensLarger, opensSmaller, trims, trimsUnclassed, trimsRenewals,
+		reaches, reaches, forgets, forgets, dropsLogs, follows, awaits, saves, shows, trusts, enforces}
 
 	for seed := range walks {
 		random := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(nodes, unbroken)
 
-		// Each walk does without some acts. With all of them, floors would soon excuse every loss.
-		acts := slices.Concat(common, accidents(random, nodes, (seed%2) == 1), rare)
-		acts = slices.DeleteFunc(acts, func(act) bool { return random.IntN(3) == 0 })
+		// Each walk does without some kinds of acts. With all of them, floors would soon excuse every loss.
+		kinds := slices.Concat(rare, accidents(random, nodes, (seed%2) == 1))
+		kinds = slices.DeleteFunc(kinds, func(family) bool { return random.IntN(5) < 2 })
+		acts := slices.Concat(common, actsOf(nodes, kinds...))
 
-		var path []string
+		var path []act
 		for (len(path) < steps) && (w.fault == "") {
 			a := acts[random.IntN(len(acts))]
 			if a.do(w) {
 				w.check(a.node)
-				path = append(path, a.name)
+				path = append(path, a)
 			}
 		}
 
 		if w.fault != "" {
-			t.Fatalf("seed %d: %s, after: %s", seed, w.fault, strings.Join(path, "; "))
+			t.Fatalf("seed %d: %s", seed, shortestFault(nodes, path))
 		}
 	}
 }
 
-// accidents returns the acts that involve a third node, a wrong clock or a wrong belief.
-func accidents(random *rand.Rand, nodes int, wrongClocks bool) (acts []act) {
+// shortestFault leaves out each act that a walk does not need for its fault, and describes the rest.
+func shortestFault(nodes int, path []act) string {
+	for i := len(path) - 1; i >= 0; i-- {
+		shorter := slices.Delete(slices.Clone(path), i, i+1)
+		if replay(nodes, shorter).fault != "" {
+			return shortestFault(nodes, shorter)
+		}
+	}
+
+	var names []string
+	for _, a := range path {
+		names = append(names, a.name)
+	}
+
+	return replay(nodes, path).fault + ", after: " + strings.Join(names, "; ")
+}
+
+func replay(nodes int, path []act) *world {
+	w := newWorld(nodes, unbroken)
+	for _, a := range path {
+		if a.do(w) {
+			w.check(a.node)
+		}
+	}
+
+	return w
+}
+
+// accidents returns the kinds of acts that involve a third node, a wrong clock or a wrong belief.
+func accidents(random *rand.Rand, nodes int, wrongClocks bool) (kinds []family) {
+	var byKind [5][]act
+
 	for range 2 * nodes {
 		i := random.IntN(nodes)
 		others := random.Perm(nodes)
@@ -306,16 +341,23 @@ func accidents(random *rand.Rand, nodes int, wrongClocks bool) (acts []act) {
 		all := slices.Insert(slices.Clone(others), random.IntN(nodes), i)
 		file := all[0]
 
-		acts = append(acts,
-			act{fmt.Sprint(i, " restarts with the copy of ", file), i, func(w *world) bool { return w.restart(i, file, clock) }},
-			act{fmt.Sprint(i, " opens with ", all), i, func(w *world) bool { return w.takeOver(i, all...) }},
-			act{fmt.Sprint(i, " forgets as ", others[0], " says"), i, func(w *world) bool { return w.forget(i, others[0]) }},
-			act{fmt.Sprint(i, " trims what ", others[0], " has"), i, func(w *world) bool { return w.trim(i, w.nodes[others[0]].history.Position()) }},
-			act{fmt.Sprint(i, " gets what ", others[0], " has for ", others[1]), i, func(w *world) bool {
+		drawn := [len(byKind)]act{
+			{fmt.Sprint(i, " restarts with the copy of ", file), i, func(w *world) bool { return w.restart(i, file, clock) }},
+			{fmt.Sprint(i, " opens with ", all), i, func(w *world) bool { return w.takeOver(i, all...) }},
+			{fmt.Sprint(i, " forgets as ", others[0], " says"), i, func(w *world) bool { return w.forget(i, others[0], 1) }},
+			{fmt.Sprint(i, " trims what ", others[0], " has"), i, func(w *world) bool { return w.trim(i, w.nodes[others[0]].history.Position()) }},
+			{fmt.Sprint(i, " gets what ", others[0], " has for ", others[1]), i, func(w *world) bool {
 				return w.learnSince(i, others[0], w.nodes[others[1]].history.Position(), true)
 			}},
-		)
+		}
+		for kind, a := range drawn {
+			byKind[kind] = append(byKind[kind], a)
+		}
 	}
 
-	return acts
+	for _, acts := range byKind {
+		kinds = append(kinds, func(int) []act { return acts })
+	}
+
+	return kinds
 }

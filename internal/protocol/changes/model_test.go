@@ -26,6 +26,7 @@ func scopesOf(key int) func(Scope) bool {
 // entry has no version that the rule could read. Its events stand for its value and its deadline.
 type entry struct {
 	origin, renewal *event
+	spared          eventSet // the write-offs that it has met at a follower of their lost Writer
 }
 
 type node struct {
@@ -114,7 +115,7 @@ func (w *world) edit(i int) (n *node, now Stamp) {
 func (n *node) serves() bool { return n.owner != Writer{} }
 
 func (n *node) verdict(key int) Verdict {
-	return n.history.JudgedBy(n.history).Verdict(uint64(key), scopesOf(key))
+	return n.history.Doubted().Verdict(uint64(key), scopesOf(key))
 }
 
 // visible returns the entry that clients find.
@@ -216,14 +217,14 @@ func (w *world) takeOver(i int, holders ...int) bool {
 	var histories []*History
 	for _, j := range holders {
 		sources = append(sources, w.nodes[j])
-		histories = append(histories, w.sent(w.nodes[j].history))
+		histories = append(histories, w.sent(w.nodes[j].history.Since(Position{})))
 	}
 
 	holder := *n
 	n.history = Unite(n.owner, now, histories...)
 	n.truth = truth{}
 	for _, source := range sources {
-		w.meet(n, &source)
+		w.meetInTakeover(n, source)
 	}
 	n.followers.add(int(n.owner.Process))
 	w.happen(n, event{what: ticked})
@@ -251,6 +252,7 @@ func (w *world) learnSince(i, from int, base Position, values bool) bool {
 	message := source
 	message.history = w.sent(source.history.Since(base))
 	message.trimmed = message.trimmed.union(w.eventsWithin(base, &source, isAny))
+	message.folds = message.folds.union(w.eventsWithin(base, &source, isRenewal))
 
 	n.history = n.history.Clone()
 	n.history.Learn(message.history)
@@ -261,7 +263,7 @@ func (w *world) learnSince(i, from int, base Position, values bool) bool {
 	judge := holder.history.JudgedBy(message.history)
 	for key, e := range holder.entries {
 		if (e.origin != nil) && w.stays(n, &holder, key, judge) {
-			n.entries[key] = e
+			n.entries[key] = w.handedOn(n, &holder, key)
 		}
 	}
 
@@ -308,10 +310,10 @@ func (w *world) fetch(n, source *node) {
 		own := &n.entries[key]
 		switch {
 		case own.origin == nil:
-			*own = e
+			*own = w.handedOn(n, source, key)
 		case own.origin == e.origin:
 			own.renewal = later(own.renewal, e.renewal)
-		case (w.lapsed == eventSet{}) && !n.hasFaded:
+		case !w.hasLapsed(key) && (n.faded == eventSet{}):
 			w.failf("two different entries of key %d are current", key)
 		}
 	}
@@ -321,7 +323,7 @@ func (w *world) trim(i int, upTo Position) bool {
 	n, _ := w.edit(i)
 	before := n.truth
 	n.history.Trim(upTo)
-	n.trimmed = n.trimmed.union(w.eventsWithin(upTo, n, isAny))
+	n.trimmed = n.trimmed.union(w.eventsWithin(upTo, n, func(e *event) bool { return !e.isWriteOff() }))
 
 	return n.truth != before
 }
@@ -330,7 +332,7 @@ func (w *world) trimRenewals(i int) bool {
 	n, _ := w.edit(i)
 	n.history.TrimRenewals(n.history.Position())
 
-	return w.eventsWithin(n.history.Position(), n, func(e *event) bool { return e.what == keyRenewed }) != eventSet{}
+	return w.eventsWithin(n.history.Position(), n, isRenewal) != eventSet{}
 }
 
 func (w *world) trimUnclassed(i int) bool {
@@ -363,8 +365,8 @@ func (w *world) reach(i int) bool {
 	return true
 }
 
-// forget lets a node forget all that it may, by what an owner has reached.
-func (w *world) forget(i, owner int) bool {
+// forget lets a node forget all but so many Writers, by what an owner has reached.
+func (w *world) forget(i, owner, keep int) bool {
 	by := w.nodes[owner]
 	if (by.reachedTick == nil) || !w.nodes[i].known.has(by.reachedTick.id) {
 		return false
@@ -372,22 +374,27 @@ func (w *world) forget(i, owner int) bool {
 
 	n, _ := w.edit(i)
 	before := n.history.Clone()
-	n.history.Forget(by.reachedTick.dot.Writer, by.reached, 1)
-	if n.history.Position().Writers() == before.Position().Writers() {
+	n.history.Forget(by.reachedTick.dot.Writer, by.reached, keep)
+	if isSame(n.history, before) {
 		return false
 	}
 
-	isForgotten := func(e *event) bool { return n.history.Position().Last(e.dot.Writer) == 0 }
-	n.trimmed = n.trimmed.union(w.eventsWithin(before.Position(), n, isForgotten))
-	n.folds.add(by.reachedTick.id)
+	// Logs that go alone must cost no copy anything, so they count as no floor.
+	hasNoLog := func(e *event) bool { return n.history.logs[e.dot.Writer].isEmpty() && by.reachedTick.past.has(e.id) }
+	n.ageless = n.ageless.union(w.eventsWithin(before.Position(), n, hasNoLog))
+	if n.history.Position().Writers() < before.Position().Writers() {
+		n.folds.add(by.reachedTick.id)
+	}
+
 	for _, last := range before.position.last {
 		if n.history.Position().Last(last.Writer) == 0 {
 			n.forgotten.add(int(last.Writer.Process))
+			n.horizon = max(n.horizon, w.lastStampOf(last.Writer, n))
 		}
 	}
-	n.horizon = max(n.horizon, n.history.position.horizon)
 
-	switch folder := by.reachedTick.dot.Writer; w.breakage {
+	folder := by.reachedTick.dot.Writer
+	switch w.breakage {
 	case forgettingLeavesNoFloor:
 		n.history.setLog(folder, before.logs[folder])
 	case horizonIsNotKept:
@@ -436,17 +443,39 @@ func (w *world) save(i int) bool {
 	return true
 }
 
-// endDoubt ends an owner's first Doubt. Only one that hides may be trusted.
+// show lets a node serve what its first Doubt hides.
+func (w *world) show(i int) bool {
+	doubts := w.nodes[i].history.Doubts()
+	if (len(doubts) == 0) || !doubts[0].Hides {
+		return false
+	}
+
+	n, _ := w.edit(i)
+	n.history.Show(doubts[0].At)
+	n.shown.add(int(doubts[0].At.Writer.Process))
+
+	return true
+}
+
+// endDoubt ends an owner's first Doubt. Only one that awaits a Writer may be trusted.
 func (w *world) endDoubt(i int, trust bool) bool {
 	doubts := w.nodes[i].history.Doubts()
-	if !w.nodes[i].serves() || (len(doubts) == 0) || (trust && !doubts[0].Hides) {
+	if !w.nodes[i].serves() || (len(doubts) == 0) {
+		return false
+	}
+
+	d := doubts[0]
+	var lost Writer
+	if d.At == d.At.Writer.first() {
+		lost = d.At.Writer
+	}
+	if trust && (lost == Writer{}) {
 		return false
 	}
 
 	n, now := w.edit(i)
-	d := doubts[0]
-	if d.Hides {
-		n.followers.add(int(d.At.Writer.Process))
+	if (lost != Writer{}) {
+		n.followers.add(int(lost.Process))
 	}
 	if trust {
 		n.history.Trust(d.At)
@@ -456,7 +485,7 @@ func (w *world) endDoubt(i int, trust bool) bool {
 
 	before := n.history.Clone()
 	n.history.Enforce(n.owner, now, d.At)
-	w.happen(n, event{what: swept, scope: d.Scope, before: min(d.before, n.history.Position().Last(n.owner))})
+	w.happen(n, event{what: swept, scope: d.Scope, before: min(d.before, n.history.Position().Last(n.owner)), lost: lost})
 
 	judge := before.JudgedBy(n.history)
 	for key := range modelKeys {

@@ -41,9 +41,24 @@ type event struct {
 
 	scope  Scope // of a sweep
 	before Stamp
+	lost   Writer // of one that ends the wait for a Writer
 }
 
 func isAny(*event) bool { return true }
+
+func isRenewal(e *event) bool { return e.what == keyRenewed }
+
+func (e *event) isWriteOff() bool { return e.lost != Writer{} }
+
+// spares tells whether e writes off a Writer of which the holder has met a follower.
+func (e *event) spares(holder *node) bool {
+	return e.isWriteOff() && !holder.known.has(e.id) && holder.followers.has(int(e.lost.Process))
+}
+
+// maySpare tells whether e writes off a Writer behind the holder's horizon. It cannot tell if it has followed that.
+func (e *event) maySpare(holder *node) bool {
+	return e.isWriteOff() && !holder.known.has(e.id) && (e.lost.Since <= holder.horizon)
+}
 
 func (e *event) concerns(key int) bool {
 	if e.what == swept {
@@ -66,12 +81,14 @@ type truth struct {
 	known eventSet
 	// Of those, the ones that it has only as a floor: for all keys, or for those without a class.
 	trimmed, trimmedUnclassed eventSet
-	folds                     eventSet // the ticks whose floors stand for forgotten Writers
-	forgotten                 eventSet // those Writers
+	ageless                   eventSet // those whose records went with their whole log, under a later floor
+	folds                     eventSet // the ticks and renewals at which a floor stands for all before them
+	forgotten                 eventSet // Writers
 	horizon                   Stamp
 
 	awaited, followers eventSet // Writers that it knows to have served, and those of which it has met a follower
-	hasFaded           bool     // floors were turned into a Doubt, here or where it has learned
+	shown              eventSet // awaited Writers whose entries may be served
+	faded              eventSet // changes and folds whose floors were turned into a Doubt, here or where it has learned
 }
 
 // happen notes what an owner has just done.
@@ -83,7 +100,6 @@ func (w *world) happen(n *node, e event) *event {
 
 	w.events = append(w.events, &e)
 	n.known.add(e.id)
-	n.hasFaded = n.hasFaded || slices.ContainsFunc(n.history.doubts, func(d Doubt) bool { return !d.Hides })
 
 	for _, lost := range w.lostWriters(n) {
 		if _, began := w.doubtBegan[lost]; !began {
@@ -120,16 +136,81 @@ func (w *world) meet(n, source *node) {
 	w.noteLapses(n, source)
 	w.noteLapses(source, n)
 
-	n.trimmed = n.trimmed.union(source.trimmed.minus(n.known))
-	n.trimmedUnclassed = n.trimmedUnclassed.union(source.trimmedUnclassed.minus(n.known))
-	n.folds = n.folds.union(source.folds.minus(n.known))
+	had := n.known
+	for _, e := range w.events {
+		if w.isNews(e, source, n) {
+			had.remove(e.id)
+		}
+	}
+
+	n.trimmed = n.trimmed.union(source.trimmed.minus(had))
+	n.trimmedUnclassed = n.trimmedUnclassed.union(source.trimmedUnclassed.minus(had))
+	n.folds = n.folds.union(source.folds.minus(had))
+	n.ageless = n.ageless.union(source.ageless.minus(had))
 	n.forgotten = n.forgotten.union(source.forgotten)
 	n.known = n.known.union(source.known)
 	n.horizon = max(n.horizon, source.horizon)
 
 	n.awaited = n.awaited.union(source.awaited)
 	n.followers = n.followers.union(source.followers)
-	n.hasFaded = n.hasFaded || source.hasFaded
+	n.shown = n.shown.union(source.shown)
+	n.faded = n.faded.union(source.faded)
+}
+
+// meetInTakeover is meet for a source that is smaller than those before it. Its floors fade if it is behind one too.
+func (w *world) meetInTakeover(n *node, source node) {
+	floors := w.floorsAbove(n, &source)
+	if (floors != eventSet{}) && (w.floorsAbove(&source, n) != eventSet{}) {
+		n.faded = n.faded.union(floors).union(source.ageless.minus(n.known))
+	}
+
+	w.meet(n, &source)
+}
+
+// isNews tells whether n has an event that a holder lacks. If a Writer has gone on beyond the horizon behind which the
+// holder has left it, its earlier events count once more.
+func (w *world) isNews(e *event, n, holder *node) bool {
+	switch {
+	case !n.known.has(e.id):
+		return false
+	case !holder.known.has(e.id):
+		return true
+	case e.dot.Stamp > holder.horizon:
+		return false
+	}
+
+	return (w.lastStampOf(e.dot.Writer, holder) <= holder.horizon) && (w.lastStampOf(e.dot.Writer, n) > holder.horizon)
+}
+
+// floorsAbove returns the events that a holder lacks, and for which n has a floor.
+func (w *world) floorsAbove(holder, n *node) (floors eventSet) {
+	for _, e := range w.events {
+		if n.hasAsFloor(e, 0) && w.isNews(e, n, holder) {
+			floors.add(e.id)
+		}
+	}
+
+	return floors
+}
+
+// hasAsFloor tells whether a floor that concerns a key stands for an event.
+func (n *node) hasAsFloor(e *event, key int) bool {
+	changes := (e.what == keyChanged) || (e.what == swept)
+	trimmed := n.trimmed.has(e.id) || (n.trimmedUnclassed.has(e.id) && (key != classKey))
+
+	return (changes && trimmed) || n.folds.has(e.id)
+}
+
+// handedOn returns a holder's entry that has stayed at n.
+func (w *world) handedOn(n, holder *node, key int) entry {
+	e := holder.entries[key]
+	for _, c := range w.events {
+		if n.known.has(c.id) && (c.spares(holder) || c.maySpare(holder)) {
+			e.spared.add(c.id)
+		}
+	}
+
+	return e
 }
 
 // noteLapses finds the one loss of knowledge that the rule accepts: a Writer has ended before the horizon of a
@@ -147,6 +228,23 @@ func (w *world) noteLapses(forgetful, other *node) {
 			w.lapsed.add(e.id)
 		}
 	}
+}
+
+// hasLapsed tells whether a change of a key was lost behind a horizon.
+func (w *world) hasLapsed(key int) bool {
+	return slices.ContainsFunc(w.events, func(e *event) bool { return w.lapsed.has(e.id) && e.concerns(key) })
+}
+
+// lastStampOf returns the stamp of the last event of a Writer that a node knows.
+func (w *world) lastStampOf(writer Writer, n *node) Stamp {
+	last := writer.Since
+	for _, e := range w.events {
+		if (e.dot.Writer == writer) && n.known.has(e.id) {
+			last = e.dot.Stamp
+		}
+	}
+
+	return last
 }
 
 // replaces tells whether a change stands against the entry that origin has written. An entry that was begun by an
@@ -177,9 +275,15 @@ func (w *world) stays(n, holder *node, key int, judge *Judge) bool {
 		return false
 	}
 
+	// A renewal of any key will do, since a floor of renewals names none.
+	mayBeRenewed := slices.ContainsFunc(w.events, func(r *event) bool { return isRenewal(r) && w.isNews(r, n, holder) })
+	if verdict.Renewed && !mayBeRenewed {
+		w.failf("key %d counts as renewed, although its holder has missed no renewal", key)
+	}
+
 	for _, r := range w.events {
 		missed := (r.what == keyRenewed) && (r.key == key) && n.known.has(r.id) && !holder.known.has(r.id)
-		if missed && r.past.has(e.origin.id) && !verdict.Renewed && !w.lapsed.has(r.id) && !n.hasFaded && !w.isBehindFloor(n, holder, key) {
+		if missed && r.past.has(e.origin.id) && !verdict.Renewed && !w.lapsed.has(r.id) && !w.hasFadedOver(n, r) {
 			w.failf("nothing tells that key %d was renewed by event %d", key, r.id)
 		}
 	}
@@ -189,35 +293,40 @@ func (w *world) stays(n, holder *node, key int, judge *Judge) bool {
 
 // checkLoss accepts the loss of an entry only for a change, or for a floor that its holder is really behind.
 func (w *world) checkLoss(n, holder *node, origin *event) {
-	replaced := slices.ContainsFunc(w.events, func(c *event) bool { return n.known.has(c.id) && replaces(c, origin, true) })
+	replaced := slices.ContainsFunc(w.events, func(c *event) bool {
+		spared := holder.entries[origin.key].spared.has(c.id) || (c.spares(holder) && !c.maySpare(holder))
+
+		return n.known.has(c.id) && replaces(c, origin, true) && !spared
+	})
 
 	// Without its record, an entry no longer counts as clearly later.
 	lostItsAge := slices.ContainsFunc(w.events, func(c *event) bool {
 		begins := (c.what == keyChanged) && (c.key == origin.key) && (c.dot.Stamp == origin.begun)
 
-		return begins && holder.trimmed.union(holder.trimmedUnclassed).has(c.id)
-	})
-	missedChange := slices.ContainsFunc(w.events, func(c *event) bool {
-		return n.known.has(c.id) && !holder.known.has(c.id) && c.concerns(origin.key)
+		return begins && holder.trimmed.union(holder.trimmedUnclassed).union(holder.ageless).has(c.id)
 	})
 
-	// If a forgotten Writer turns out to have gone on, its earlier changes count once more.
-	wentOn := slices.ContainsFunc(w.events, func(c *event) bool {
-		return n.known.has(c.id) && !holder.known.has(c.id) && holder.forgotten.has(int(c.dot.Writer.Process))
+	missed := slices.ContainsFunc(w.events, func(c *event) bool {
+		if !w.isNews(c, n, holder) {
+			return false
+		}
+
+		concerns := c.concerns(origin.key) && !(c.spares(holder) && !c.maySpare(holder))
+		isFloor := n.hasAsFloor(c, origin.key)
+		isRecent := origin.begun < c.dot.Stamp+ClearlyLater
+		countsAgain := holder.known.has(c.id)
+
+		return (isFloor && (isRecent || lostItsAge)) || (concerns && (countsAgain || lostItsAge))
 	})
 
-	if !replaced && !(lostItsAge && missedChange) && !wentOn && !w.isBehindFloor(n, holder, origin.key) && (w.lapsed == eventSet{}) {
+	if !replaced && !missed {
 		w.failf("the entry of event %d is removed without a cause", origin.id)
 	}
 }
 
-func (w *world) isBehindFloor(n, holder *node, key int) bool {
-	return slices.ContainsFunc(w.events, func(e *event) bool {
-		changes := (e.what == keyChanged) || (e.what == swept)
-		trimmed := n.trimmed.has(e.id) || (n.trimmedUnclassed.has(e.id) && (key != classKey))
-
-		return !holder.known.has(e.id) && ((changes && trimmed) || n.folds.has(e.id))
-	})
+// hasFadedOver tells whether a floor that stood for an event was turned into a Doubt.
+func (w *world) hasFadedOver(n *node, e *event) bool {
+	return slices.ContainsFunc(w.events, func(f *event) bool { return n.faded.has(f.id) && ((f == e) || f.past.has(e.id)) })
 }
 
 // check holds every entry of a node against the truth.
@@ -236,18 +345,23 @@ func (w *world) check(i int) {
 			w.failf("node %d hides key %d, although every writer has a follower", i, key)
 		}
 
+		if verdict.Fades && (n.faded == eventSet{}) && (n.shown == eventSet{}) {
+			w.failf("node %d lets key %d fade without a cause", i, key)
+		}
+
 		for _, c := range w.events {
-			if !replaces(c, e.origin, false) || w.lapsed.has(c.id) {
+			if !replaces(c, e.origin, false) || w.lapsed.has(c.id) || e.spared.has(c.id) {
 				continue
 			}
 
 			// A Doubt spares what was begun after it, without a margin.
-			outlastsFloor := n.hasFaded && (e.origin.begun > c.dot.Stamp)
-			if n.known.has(c.id) && !verdict.Fades && !outlastsFloor {
+			mayStay := w.hasFadedOver(n, c) && (verdict.Fades || (e.origin.begun > c.dot.Stamp))
+			if n.known.has(c.id) && !mayStay {
 				w.failf("node %d has the entry of event %d, although it knows event %d", i, e.origin.id, c.id)
 			}
 
-			if slices.Contains(lost, c.dot.Writer) && !verdict.Hidden && w.mustHide(n, c, e.origin) {
+			inDoubt := verdict.Hidden || (verdict.Fades && n.shown.has(int(c.dot.Writer.Process)))
+			if slices.Contains(lost, c.dot.Writer) && !inDoubt && w.mustHide(n, c, e.origin) {
 				w.failf("node %d shows the entry of event %d, although the writer of event %d is lost", i, e.origin.id, c.id)
 			}
 		}

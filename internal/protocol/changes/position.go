@@ -22,6 +22,9 @@ type Writer struct {
 	Since   Stamp // when it first asked for the slot; above 0, and below all of its changes
 }
 
+// first returns the Dot that each follower of w has, from its agreement on.
+func (w Writer) first() Dot { return Dot{w, w.Since} }
+
 func (w Writer) compare(other Writer) int {
 	return cmp.Or(cmp.Compare(w.Since, other.Since), cmp.Compare(w.Process, other.Process))
 }
@@ -96,6 +99,21 @@ func (p Position) with(d Dot) Position {
 	}
 
 	return p
+}
+
+// joined returns a position that has seen what either has. It allocates at most twice.
+func (p Position) joined(other Position) Position {
+	joined := Position{last: p.last, horizon: max(p.horizon, other.horizon)}
+	if p.Includes(other) {
+		return joined
+	}
+
+	news := slices.DeleteFunc(slices.Clone(other.last), func(last Dot) bool { return p.seenOf(last) >= last.Stamp })
+	all := slices.Concat(news, p.last)
+	slices.SortFunc(all, func(a, b Dot) int { return cmp.Or(a.Writer.compare(b.Writer), cmp.Compare(b.Stamp, a.Stamp)) })
+	joined.last = slices.CompactFunc(all, func(a, b Dot) bool { return a.Writer == b.Writer })
+
+	return joined
 }
 
 // without returns a position that has forgotten the Writer of one of its last Dots.

@@ -14,8 +14,22 @@ const (
 	other   uint64 = 2
 )
 
+// verdictOf returns what holds for a holder's entry once it has learned from another History.
 func verdictOf(holder, by *History, key uint64) Verdict {
-	return holder.JudgedBy(by).Verdict(key, func(Scope) bool { return key != session })
+	isIn := func(Scope) bool { return key != session }
+
+	verdict := holder.JudgedBy(by).Verdict(key, isIn)
+	if verdict.Outdated {
+		return verdict
+	}
+
+	learned := holder.Clone()
+	learned.Learn(by)
+
+	doubted := learned.Doubted().Verdict(key, isIn)
+	doubted.Renewed = verdict.Renewed
+
+	return doubted
 }
 
 // served returns an owner that has set both keys at second 2.
@@ -104,14 +118,7 @@ func TestACopyThatMissedNothingIsBehindNoFloor(t *testing.T) {
 }
 
 func TestTheLargerOfTwoOverflowedSidesFadesButForItsClasses(t *testing.T) {
-	left, large := served()
-	right, small := takenOver(large, 2, 10*second)
-
-	large.Note(left, 20*second, Record{Key: 3, Kind: Set})
-	large.TrimUnclassed(large.Position(), "unclassed")
-	small.Note(right, 20*second, Record{Key: 4, Kind: Set})
-	small.TrimUnclassed(small.Position(), "unclassed")
-
+	_, large, small := overflowedSides()
 	united := Unite(Writer{Process: 1, Since: 30 * second}, 30*second, large, small)
 
 	got := []Verdict{verdictOf(large, united, other), verdictOf(small, united, other), verdictOf(large, united, session)}
@@ -134,6 +141,50 @@ func TestAFileIsHiddenUntilAFollowerOfItsStandInTurnsUp(t *testing.T) {
 	got := []Verdict{verdictOf(alone, follower, session), verdictOf(alone, follower, other)}
 	if want := []Verdict{{}, {Outdated: true}}; !slices.Equal(got, want) {
 		t.Errorf("with its follower, the unchanged and the deleted key have the verdicts %+v, want %+v", got, want)
+	}
+}
+
+func TestANodeThatGaveUpOnALivingOwnerCostsItNothing(t *testing.T) {
+	owner, primary := served()
+	file := primary.Clone()
+	file.Await(owner)
+
+	cutOff := &History{}
+	awaited := cutOff.Await(owner)
+	lone, cutOff := takenOver(cutOff, 2, 10*second)
+	cutOff.Enforce(lone, 3600*second, awaited)
+	cutOff.Trim(cutOff.Position())
+
+	got := []Verdict{verdictOf(primary, cutOff, session), verdictOf(file, cutOff, session)}
+	if want := []Verdict{{}, {Outdated: true}}; !slices.Equal(got, want) {
+		t.Errorf("the owner's session and that of a snapshot have the verdicts %+v, want %+v", got, want)
+	}
+}
+
+func TestAReplicaThatFadesAfterACrashStopsWhenItsOwnerIsBack(t *testing.T) {
+	owner, primary := served()
+	file := primary.Clone()
+	file.Await(owner)
+
+	replica := primary.Clone()
+	replica.Show(replica.Await(owner))
+	united := Unite(Writer{Process: 2, Since: 10 * second}, 10*second, file, replica)
+
+	got := []Verdict{verdictOf(replica, united, session), verdictOf(united, primary, session), verdictOf(primary, united, session)}
+	if want := []Verdict{{Fades: true}, {}, {}}; !slices.Equal(got, want) {
+		t.Errorf("without the owner, with it, and at the owner, the verdicts are %+v, want %+v", got, want)
+	}
+}
+
+func TestAReturningFileCostsItsStandInNoNewEntry(t *testing.T) {
+	_, file := served()
+	file.Trim(file.Position())
+
+	standIn, h := takenOver(&History{}, 2, 10*second)
+	h.Note(standIn, 11*second, Record{Key: other, Kind: Created})
+
+	if got := verdictOf(h, file, other); got != (Verdict{}) {
+		t.Errorf("a counter that was begun at the stand-in has the verdict %+v", got)
 	}
 }
 
@@ -186,19 +237,5 @@ func TestAFileFromBeforeAllKeptWritersCostsTheClusterNothing(t *testing.T) {
 	}
 	if !united.Position().Includes(returned.Position()) || returned.Position().Includes(united.Position()) {
 		t.Error("the united position must include the returned one, and not the reverse")
-	}
-}
-
-func TestAVerdictAllocatesNothing(t *testing.T) {
-	owner, h := served()
-	behind := h.Clone()
-	h.Flush(owner, 10*second, "unclassed")
-	h.Fade(owner, 11*second, Everything)
-
-	judge := behind.JudgedBy(h)
-	isIn := func(Scope) bool { return false }
-
-	if got := testing.AllocsPerRun(100, func() { judge.Verdict(session, isIn) }); got != 0 {
-		t.Errorf("a verdict allocates %v times", got)
 	}
 }

@@ -44,21 +44,36 @@ func (h *History) eachLog(upTo Position, trim func(*log, Stamp)) {
 //
 // One floor of the owner stands for all that is forgotten. Whoever has seen the owner's stamp in reached has
 // seen all that the owner knew then. So only what reached has whole can go, and no Writer with an open Doubt.
+//
+// Once the owner has such a floor, for whatever reason, the logs of the Writers that stay tell nothing more, and go
+// too. Otherwise each of them would add its floors to each message. That happens soonest if reached is the position
+// with which the owner opened the slot.
 func (h *History) Forget(owner Writer, reached Position, keep int) {
 	stamp := reached.Last(owner)
-	if (stamp == 0) || (h.position.Last(owner) < stamp) {
+	if (stamp <= owner.Since) || (h.position.Last(owner) < stamp) {
 		return
 	}
+	isCovered := func(last Dot) bool { return (last.Writer != owner) && (reached.seenOf(last) >= last.Stamp) }
 
 	oldestFirst := slices.SortedFunc(slices.Values(h.position.last), func(a, b Dot) int { return cmp.Compare(a.Stamp, b.Stamp) })
 	for _, last := range oldestFirst[:max(len(oldestFirst)-keep, 0)] {
 		doubted := slices.ContainsFunc(h.doubts, func(d Doubt) bool { return d.At.Writer == last.Writer })
-		if doubted || (last.Writer == owner) || (reached.seenOf(last) < last.Stamp) {
-			return
+		if doubted || !isCovered(last) {
+			break
 		}
 
 		h.position = h.position.without(last)
-		delete(h.logs, last.Writer)
-		h.addSweep(owner, sweep{stamp, floor, Everything, stamp + ClearlyLater})
+		h.addSweep(owner, floorAt(stamp, floor, Everything))
+	}
+
+	coversAll := func(s sweep) bool { return isFloor(s) && (s.scope == Everything) && (s.before >= stamp+ClearlyLater) }
+	if !slices.ContainsFunc(h.logs[owner].sweeps, coversAll) {
+		return
+	}
+
+	for _, last := range oldestFirst {
+		if isCovered(last) {
+			delete(h.logs, last.Writer)
+		}
 	}
 }

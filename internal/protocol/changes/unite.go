@@ -4,6 +4,7 @@ import "slices"
 
 // Unite returns the History with which an owner serves, from those of all copies, its own among them.
 // They come in the order of their sizes, the largest first. The result then judges the entries of each.
+// It takes each change from the first copy that has it, so none may have been shortened for one holder by Since.
 //
 // If two copies are each behind a floor of the other, the floors would remove both. So the larger is spared,
 // and fades instead.
@@ -36,11 +37,6 @@ func (h *History) isBehindFloor(other *History) bool {
 	return slices.ContainsFunc(other.position.last, func(last Dot) bool {
 		return slices.ContainsFunc(other.unseenBy(h.position, last).sweeps, isFloor)
 	})
-}
-
-// unseenBy returns the changes of one Writer that h has and a holder lacks. last is from h's position.
-func (h *History) unseenBy(holder Position, last Dot) log {
-	return h.logs[last.Writer].after(holder.seenOf(last))
 }
 
 // removeUnseenFloors takes the floors out of h that a holder is behind, and returns them.

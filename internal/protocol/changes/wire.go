@@ -9,22 +9,21 @@ import (
 // The form of histories between nodes. Numbers are unsigned varints, unless a size is given.
 //
 //	message   version, count, positions, count, slots
-//	position  horizon, count, and for each Writer: process (8 bytes), since, last - since
+//	position  horizon, count, and for each Writer: writer, last - since
+//	writer    process (8 bytes), since
 //	slot      number - that of the slot before, index of its position, count, logs, count, doubts
 //	log       index of its Writer, count, records, count, sweeps
 //	record    key (8 bytes), (stamp - that of the record before, or since) << 3 | class << 2 | kind
-//	sweep     stamp, kind, before, scope
+//	sweep     stamp, kind, before, scope, and for a write-off the lost Writer
 //	doubt     index of its Writer, stamp, hides, before, scope
 //	scope     length, bytes
 //
-// Slots that have had the same owners share a position, so a slot without changes takes four bytes.
+// Slots that have had the same owners share a position, so a slot takes four bytes beside its logs and doubts.
 
 const (
 	version = 1
 
 	slots = 16384
-	// maxWriters leaves room for many copies that meet, each with KeptWriters of its own.
-	maxWriters = 4096
 	// maxStamp is in the year 6500. It keeps sums of stamps from overflowing.
 	maxStamp = 1 << 57
 
@@ -76,6 +75,10 @@ func appendNumber[N ~int | ~int64 | ~uint8 | ~uint16](dst []byte, n N) []byte {
 
 func appendScope(dst []byte, s Scope) []byte { return append(appendNumber(dst, len(s)), s...) }
 
+func appendWriter(dst []byte, w Writer) []byte {
+	return appendNumber(binary.LittleEndian.AppendUint64(dst, w.Process), w.Since)
+}
+
 func flagIf(on bool, flag int64) int64 {
 	if on {
 		return flag
@@ -89,8 +92,7 @@ func appendPosition(dst []byte, p Position) []byte {
 	dst = appendNumber(dst, len(p.last))
 
 	for _, last := range p.last {
-		dst = binary.LittleEndian.AppendUint64(dst, last.Writer.Process)
-		dst = appendNumber(dst, last.Writer.Since)
+		dst = appendWriter(dst, last.Writer)
 		dst = appendNumber(dst, last.Stamp-last.Writer.Since)
 	}
 
@@ -121,6 +123,9 @@ func (h *History) appendLogs(dst []byte) []byte {
 			dst = appendNumber(dst, s.kind)
 			dst = appendNumber(dst, s.before)
 			dst = appendScope(dst, s.scope)
+			if s.kind == writeOff {
+				dst = appendWriter(dst, s.lost)
+			}
 		}
 	}
 
@@ -256,11 +261,15 @@ func pick[T any](r *reader, what string, from []T, least int) (element T) {
 	return from[i]
 }
 
+func (r *reader) writer() Writer {
+	return Writer{Process: r.hash("a process"), Since: r.stamp("the first stamp of a writer", 1, maxStamp)}
+}
+
 func (r *reader) position() Position {
 	p := Position{horizon: r.stamp("a horizon", 0, maxStamp)}
 
-	for i := range r.list("the number of writers", maxWriters) {
-		w := Writer{Process: r.hash("a process"), Since: r.stamp("the first stamp of a writer", 1, maxStamp)}
+	for i := range r.list("the number of writers", len(r.message)) {
+		w := r.writer()
 		if (i > 0) && (w.compare(p.last[i-1].Writer) <= 0) {
 			r.fail("the writers are out of order")
 		}
@@ -304,12 +313,17 @@ func (r *reader) sweeps(last Dot) (sweeps []sweep) {
 	for range r.list("the number of sweeps", len(r.message)) {
 		stamp = r.stamp("the stamp of a sweep", stamp, last.Stamp)
 
-		sweeps = append(sweeps, sweep{
+		s := sweep{
 			stamp:  stamp,
-			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(renewalFloor))),
+			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(writeOff))),
 			before: r.stamp("the reach of a sweep", 1, stamp+ClearlyLater),
 			scope:  r.scope(),
-		})
+		}
+		if s.kind == writeOff {
+			s.lost = r.writer()
+		}
+
+		sweeps = append(sweeps, s)
 	}
 
 	return sweeps
@@ -325,7 +339,7 @@ func (r *reader) doubts(h *History) {
 			before: r.stamp("the reach of a doubt", 1, notBegun),
 			Scope:  r.scope(),
 		}
-		if (i > 0) && (compareDoubts(d, h.doubts[i-1]) <= 0) {
+		if (i > 0) && (d.compare(h.doubts[i-1].At) <= 0) {
 			r.fail("the doubts are out of order")
 		}
 

@@ -14,7 +14,7 @@ func drawnSlots(seed uint64) (list []Slot) {
 	const nodes = 4
 
 	random := rand.New(rand.NewPCG(seed, 0))
-	acts := actsOf(nodes, sets, edits, renews, setsClass, purges, learns, opensLarger, trims, trimsUnclassed, reaches, forgets, awaits)
+	acts := actsOf(nodes, sets, edits, renews, setsClass, purges, learns, opensLarger, trims, trimsUnclassed, reaches, forgets, awaits, shows, enforces)
 
 	w := newWorld(nodes, unbroken)
 	for range 60 {
@@ -59,19 +59,16 @@ func TestHistoriesArriveAsTheyWereSent(t *testing.T) {
 	}
 }
 
-func TestSlotsWithTheSameOwnersShareTheirPosition(t *testing.T) {
+// A member without a copy awaits each new owner, and forgets none.
+func TestAPositionOfAnyLengthArrives(t *testing.T) {
 	h := &History{}
-	for i := range Stamp(KeptWriters) {
-		_, h = takenOver(h, uint64(i), (1_800_000_000+i)*second)
+	for i := range 5000 {
+		w := Writer{Process: 1, Since: Stamp(1 + i)}
+		h.position.last = append(h.position.last, w.first())
 	}
 
-	var list []Slot
-	for number := range uint16(slots) {
-		list = append(list, Slot{number, h})
-	}
-
-	if size := len(Append(nil, list)); size > 4*slots+20*KeptWriters {
-		t.Errorf("all slots take %d bytes, want four each and one position", size)
+	if _, err := Parse(Append(nil, []Slot{{History: h}})); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -114,34 +111,40 @@ func FuzzParse(f *testing.F) {
 		}
 
 		holder := &History{}
+		var copies []*History
 		for _, slot := range list[:min(len(list), 4)] {
+			copies = append(copies, slot.History)
 			holder.JudgedBy(slot.History).Verdict(0, func(Scope) bool { return true })
 			holder.Learn(slot.History.Since(holder.Position()))
 		}
 		if _, err := Parse(Append(nil, []Slot{{History: holder}})); err != nil {
 			t.Fatalf("what a holder has learned cannot be sent on: %v", err)
 		}
+
+		// No format has room above its highest stamp.
+		if holder.position.newest() > maxStamp/2 {
+			return
+		}
+		if _, err := Parse(Append(nil, []Slot{{History: servedFrom(copies)}})); err != nil {
+			t.Fatalf("what an owner has made of it cannot be sent on: %v", err)
+		}
 	})
 }
 
-func BenchmarkJudge(b *testing.B) {
-	const records = 100_000
+// servedFrom returns the History of an owner that has done a little of everything.
+func servedFrom(copies []*History) *History {
+	owner := Writer{Process: 1, Since: 1}
+	h := Unite(owner, 1, copies...)
+	opened := h.Position()
 
-	owner, h := served()
-	behind := h.Clone()
-
-	batch := make([]Record, records)
-	for i := range batch {
-		batch[i] = Record{Key: rand.Uint64(), Kind: Set}
-	}
-	h.Note(owner, 10*second, batch...)
-
-	for b.Loop() {
-		judge := behind.JudgedBy(h)
-		for key := range judge.Keys() {
-			judge.Verdict(key, nil)
-		}
+	h.Note(owner, 1, Record{Kind: Set})
+	for _, d := range h.Doubts() {
+		h.Enforce(owner, 1, d.At)
 	}
 
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*records), "ns/record")
+	h.TrimUnclassed(opened, unclassed)
+	h.Forget(owner, opened, 2)
+	h.Trim(opened)
+
+	return h
 }
