@@ -55,11 +55,6 @@ func (h *History) hasFollowed(w Writer) bool {
 	return !awaits && (h.position.Last(w) > 0)
 }
 
-// Hide makes misses of the entries that the owner has now, as while a file is being verified.
-func (h *History) Hide(owner Writer, now Stamp) Dot {
-	return h.doubt(owner, now, Doubt{Hides: true, before: notBegun})
-}
-
 // Fade marks the entries that the owner has now in a scope. It removes them little by little, and then calls Enforce.
 func (h *History) Fade(owner Writer, now Stamp, scope Scope) Dot {
 	return h.doubt(owner, now, Doubt{Scope: scope, before: notBegun})

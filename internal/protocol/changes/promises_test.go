@@ -190,7 +190,7 @@ func TestAReturningFileCostsItsStandInNoNewEntry(t *testing.T) {
 
 func TestAnOwnerHidesAndFadesOnlyWhatItHasNow(t *testing.T) {
 	owner, h := served()
-	hidden := h.Hide(owner, 10*second)
+	hidden := h.Await(Writer{Process: 2, Since: 5 * second})
 	fading := h.Fade(owner, 10*second, Everything)
 	h.Note(owner, 10*second, Record{Key: other, Kind: Created})
 
