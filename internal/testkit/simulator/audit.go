@@ -143,7 +143,7 @@ func (w *world) checkKept(s *site, reads []operation) {
 		switch found := !op.reply.IsNull(); {
 		case found && v != nil:
 			v.filed = false
-		case found && why == lostFileAway:
+		case found && (why == lostUncopied) && (op.key.latest(s).excuse == noExcuse):
 			kept++
 		case !found && v != nil && s.aged:
 			w.result.Counts["excused, lost: "+lostTwinAged.String()]++

@@ -43,14 +43,8 @@ func (w *world) checkReplaced(k *key, v *change, changes []*change, read *call) 
 		if why == noExcuse && v.by.trial && read.by.machine.site.wasApart(oldFromTrial.reach(read), read.from) {
 			why = oldFromTrial
 		}
-		if (why == noExcuse) && w.keep && c.isUnsentAndRenewed(k) {
-			why = oldRenewedUnsent
-		}
 		if why == noExcuse && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
 			why = oldBackdated
-		}
-		if why == noExcuse && w.missedByEdit(k, c) {
-			why = oldEditedCopy
 		}
 		if why == noExcuse {
 			w.reportKey(k, "old", "%s returns the value that %s got at %s on %s, in spite of the %s at %s on %s",
@@ -88,22 +82,14 @@ func (w *world) excuseAge(c *change, read *call) excuse {
 	if w.replicas > 0 { // a split that begins at once keeps it from the copies
 		until = c.copiedBy()
 	}
-	if s.wasApart(c.from, until) {
-		switch {
-		case !read.by.knows(c):
-			return oldSidesApart
-		case s.wasApart(oldAfterSplit.reach(read), read.from):
-			return oldAfterSplit
-		}
+	if s.wasApart(c.from, until) && !read.by.hasHeard(c) {
+		return oldSidesApart
 	}
 	if why := w.excuseExit(c, read); why != noExcuse {
 		return why
 	}
 	if c.lostAtMeeting {
 		return oldLostAtMeeting
-	}
-	if c.isUnsent() {
-		return oldSavedBehind
 	}
 	return w.excuseReturn(c)
 }

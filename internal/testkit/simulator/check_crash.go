@@ -269,25 +269,6 @@ func (s *site) mayFade() bool {
 	return s.lastHarm.After(from) || s.wasApart(from, time.Now())
 }
 
-// missedByEdit tells whether a change was made as a split began, and a kept copy that lacked it was then edited.
-func (w *world) missedByEdit(k *key, c *change) bool {
-	if !w.keep || w.replicas == 0 {
-		return false
-	}
-
-	for _, split := range c.site().splits {
-		missed := c.copiedBy().After(split.from) && c.from.Before(split.from.Add(detection))
-		edited := func(e *change) bool {
-			during := e.to.After(c.from) && (split.to.IsZero() || e.from.Before(split.to))
-			return e.pair != "" && e.value != "" && e.by != c.by && during
-		}
-		if missed && slices.ContainsFunc(k.changes, edited) {
-			return true
-		}
-	}
-	return false
-}
-
 // copiedBy returns when a change has reached copies that are in place. A lag holds up each write to the connection,
 // and three may come before its own: posted batches, the batch whose answer the sender awaits, and a heartbeat.
 // So may all batches of a job.

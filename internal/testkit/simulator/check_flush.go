@@ -60,12 +60,14 @@ func (w *world) noteFlush(f *sweep, p *process, done bool) {
 	}
 	s.cold.spoilt = true
 	w.link.flushed(w, s, f)
+	reached := w.sideOf(p)
 	for _, k := range f.keys {
 		if f.steady[k] == p && s.settled && done {
 			w.flushed(k, p, f)
 			continue
 		}
 		// While slots move or nodes are apart, the key may have been at that node.
+		k.flushes = append(k.flushes, &change{what: f.command(), by: p, from: f.began, to: time.Now(), side: reached})
 		if v := k.latest(s); v != nil && v.excuse == noExcuse && (!s.settled || !done) && w.kin.met.same(p, v.by) {
 			v.excuse = lostFlushed
 		}

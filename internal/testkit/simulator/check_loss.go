@@ -9,10 +9,6 @@ import (
 // the values that the table in excuses.go lets it take. All others must be there at the next audit.
 
 const (
-	// listedFor is how long changes are listed for a node that vanished, and listedLeftFor
-	// for one that left gracefully, each less a margin for the start.
-	listedFor     = 58 * time.Minute
-	listedLeftFor = 9 * time.Minute
 	// withheldFor is how long the entries of a warm file are withheld at most.
 	withheldFor = time.Hour
 	// harmsFor is how long the members must stay the same until a lost one concerns no new warm file.
@@ -96,6 +92,7 @@ func (w *world) noteClose(p *process) {
 	case p.dir != "":
 		w.values(s, func(k *key, v *change) {
 			if holds(p, k, v) && !s.served(k, v, p) {
+				v.replicated = (v.replicated || !v.filed) && w.leavesReplica(p, v)
 				v.filed = true
 			}
 		})
@@ -212,11 +209,7 @@ func (w *world) noteStart(p *process) {
 		w.excuse(lostWithheld, occasion{site: s})
 	}
 	if w.inheritClock(p, before) {
-		if p.clock-before.wallAhead()+before.missed > listedFor {
-			w.excuse(lostFileLog, occasion{site: s})
-		}
 		if s.apart() && p.clock > before.wallAhead() {
-			s.skipped += p.clock - before.wallAhead()
 			w.backdate(p)
 		}
 	}
@@ -252,17 +245,16 @@ func (w *world) noteBurst(entry *process, changes int) {
 			w.excuse(lostWithheld, occasion{site: s})
 		}
 		w.observe()
+		w.noteOverflow(entry)
 	}
 }
 
 // watchLists excuses what is lost when changes cannot be listed for an absent node any more.
 func (w *world) watchLists(s *site, passed time.Duration) {
 	full := !s.burst.IsZero() && time.Since(s.burst) < time.Hour+staleFor
-	if s.apart() && (full || time.Since(s.splits[len(s.splits)-1].from)+s.skipped > listedFor) {
-		w.excuse(lostLogInSplit, occasion{site: s})
-	}
-	if full && s.burstChanges >= listFull && s.mayFade() {
-		w.noteUnsparedWrites(s)
+	fadesAfterCrash := !w.keep && (time.Since(s.lastHarm) < fadingLasts)
+	if fadesAfterCrash && full && (s.burstChanges >= listFull) { // fading spares no write while the list is full
+		w.excuse(lostUnsparedAfterCrash, occasion{site: s})
 	}
 	if s.apart() && !w.keep {
 		w.noteRenewedCopies(s)
@@ -277,23 +269,9 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 		if len(s.running()) > 0 || m.file.missed > 0 {
 			m.file.missed += passed
 		}
-		// Nobody takes the slots of a node that restarts in place at once, so its file needs no list.
-		keepsSlots := m.file.keepsPort.Load() && m.file.missed < time.Second && !s.apart()
-		if (full && !keepsSlots) || m.file.missed > listedFor || (m.file.handedOver && m.file.missed > listedLeftFor) {
-			w.excuse(lostFileLog, occasion{site: s})
-		}
 		if m.file.stray && m.file.missed > copiesStay {
 			w.excuse(lostStandInStopped, occasion{site: s, node: m.file})
 		}
-	}
-}
-
-// noteUnsparedWrites is for a site that has had a crash or a split. Its fading spares no write while the list is full.
-func (w *world) noteUnsparedWrites(s *site) {
-	if s.wasApart(time.Now().Add(-fadingLasts), time.Now()) {
-		w.excuse(lostUnsparedAfterSplit, occasion{site: s})
-	} else if !w.keep {
-		w.excuse(lostUnsparedAfterCrash, occasion{site: s})
 	}
 }
 
@@ -309,10 +287,34 @@ func (w *world) owed(k *key, s *site) (v *change, why excuse) {
 		return nil, lostExpired
 	case !v.fades.IsZero() && time.Now().After(v.fades):
 		return nil, lostCopyFaded
-	case v.filed && s.awaitsFiles():
-		return nil, lostFileAway
+	case v.filed && !v.replicated && s.awaitsFiles():
+		return nil, lostUncopied
 	}
 	return v, noExcuse
+}
+
+// noteStopOrder notes whether all replicas are due in their places when a process is told to stop. From then on its
+// site is not at rest. w.mu is held.
+func (w *world) noteStopOrder(p *process) {
+	s := p.machine.site
+	complete := w.atRest(s) && s.synced.After(maxTime(s.moved, s.lastHarm))
+	hasRoom := (s.filled == 0) || w.classes
+
+	p.replicated = p.replicated || (complete && hasRoom && (w.holders(s) > 0))
+}
+
+// leavesReplica tells whether a value that goes into the warm file of a process is due at a replica that runs on.
+// Any other node that has ended since the order to stop, or is about to, may be that replica. w.mu is held.
+func (w *world) leavesReplica(p *process, v *change) bool {
+	s := p.machine.site
+	goesToo := func(m *machine) bool {
+		ends := (m.process != nil) && (m.process != p) && (m.process.ending != "")
+		hasEnded := (m.last != nil) && !m.last.ended.Before(p.told)
+
+		return ends || hasEnded
+	}
+
+	return p.replicated && v.copiedBy().Before(p.told) && w.inOnePiece(s) && !slices.ContainsFunc(s.machines, goesToo)
 }
 
 // awaitsFiles tells whether a stopped machine has a warm file.

@@ -15,22 +15,14 @@ const (
 	lostCopyFaded
 	lostUnsparedAfterCrash
 
-	lostWrittenInSplit
-	lostMovingAtSplit
 	lostNodeInSplit
 	lostManyHolders
-	lostLogInSplit
-	lostUnsparedAfterSplit
 	lostStandInCutOff
 	lostStandInStopped
 	lostWokeAlone
 	lostWokeAndStopped
-	lostRenewedAbsent
-	lostRenewedBehind
 
-	lostFileAway
 	lostFileUnverified
-	lostFileLog
 	lostWithheld
 	lostClockChanged
 	lostEditedBeforeRollback
@@ -44,15 +36,11 @@ const (
 
 	oldAfterCrash
 	oldUndone
-	oldEditedCopy
 	oldSidesApart
-	oldAfterSplit
 	oldFromTrial
 	oldBackdated
 	oldClockChanged
 	oldLostAtMeeting
-	oldSavedBehind
-	oldRenewedUnsent
 
 	oldNoLink
 	oldUntoldCrash
@@ -73,43 +61,32 @@ type terms struct {
 
 // The sections of the manual that excuses rest on.
 const (
-	promises     = "docs/reference/failures.md#what-you-can-rely-on"
-	caveats      = "docs/reference/failures.md#what-you-cannot-rely-on"
-	returns      = "docs/reference/failures.md#restarts-freezes-and-partitions"
-	verifying    = "docs/reference/failures.md#verifying-a-warm-file"
-	oldValues    = "docs/reference/failures.md#when-a-value-can-be-stale"
-	crashCopies  = "docs/reference/failures.md#replicas-after-a-crash"
-	savedCopies  = "docs/reference/failures.md#replicas-after-a-save"
-	untoldCopies = "docs/internals/failure-cases.md#replicas-after-a-crash"
-	logLimits    = "docs/reference/failures.md#limits-of-the-change-log"
-	twins        = "docs/reference/links.md#guarantees"
+	promises    = "docs/reference/failures.md#what-you-can-rely-on"
+	caveats     = "docs/reference/failures.md#what-you-cannot-rely-on"
+	returns     = "docs/reference/failures.md#restarts-freezes-and-partitions"
+	verifying   = "docs/reference/failures.md#verifying-a-warm-file"
+	oldValues   = "docs/reference/failures.md#when-a-value-can-be-stale"
+	crashCopies = "docs/reference/failures.md#replicas-after-a-crash"
+	twins       = "docs/reference/links.md#guarantees"
 )
 
 // excuses is every reason for which the checker accepts that a value is gone or old.
 var excuses = [...]terms{
-	lostUncopied:           {"a node crashed before a copy was due", uncopied, untilWritten, crashCopies},
+	lostUncopied:           {"a node crashed before a copy was due, or has saved then and is not back", uncopied, untilWritten, crashCopies},
 	lostUnsaved:            {"a node stopped, and neither saved nor handed over", servedByNoOther, untilWritten, caveats},
 	lostBeforeTakeover:     {"all nodes stopped before the copies of a lost one took over", unfiled, untilWritten, verifying},
 	lostInFlight:           {"a node was lost while the write was under way", oneValue, untilWritten, caveats},
 	lostCopyFaded:          {"its owner crashed five minutes ago under fade, or it is an edit of a fading entry", oneValue, untilOverwritten, crashCopies},
 	lostUnsparedAfterCrash: {"a burst filled the change log after a crash, under fade", orphanedSlots, untilOverwritten, oldValues},
 
-	lostWrittenInSplit:     {"it was written in a split", writtenSince, untilWritten, returns},
-	lostMovingAtSplit:      {"a split began during a move", moving, untilWritten, oldValues},
-	lostNodeInSplit:        {"a node was lost in a split", wholeSite, untilOverwritten, oldValues},
-	lostManyHolders:        {"eight nodes started in one split", wholeSite, untilOverwritten, oldValues},
-	lostLogInSplit:         {"a split had a burst, or lasted an hour", wholeSite, untilOverwritten, oldValues},
-	lostUnsparedAfterSplit: {"a burst filled the change log after a split", wholeSite, untilOverwritten, oldValues},
-	lostStandInCutOff:      {"a split has healed only in part for five minutes", wholeSite, untilOverwritten, oldValues},
-	lostStandInStopped:     {"a node stopped in a split, and stays away", olderThanStop, untilOverwritten, oldValues},
-	lostWokeAlone:          {"all peers of a frozen node ended before it woke", wholeSite, untilOverwritten, oldValues},
-	lostWokeAndStopped:     {"a node woke, and stopped before its peers were back", heldByNode, untilOverwritten, oldValues},
-	lostRenewedAbsent:      {"its TTL was changed on a side that may lack it", oneValue, untilWritten, returns},
-	lostRenewedBehind:      {"its TTL was changed on a side that may have missed a write, or one of two sides has shortened it", oneValue, untilWritten, crashCopies},
+	lostNodeInSplit:    {"a node was lost in a split", wholeSite, untilOverwritten, oldValues},
+	lostManyHolders:    {"eight nodes started in one split", wholeSite, untilOverwritten, oldValues},
+	lostStandInCutOff:  {"a split has healed only in part for five minutes", wholeSite, untilOverwritten, oldValues},
+	lostStandInStopped: {"a node stopped in a split, and stays away", olderThanStop, untilOverwritten, oldValues},
+	lostWokeAlone:      {"all peers of a frozen node ended before it woke", wholeSite, untilOverwritten, oldValues},
+	lostWokeAndStopped: {"a node woke, and stopped before its peers were back", heldByNode, untilOverwritten, oldValues},
 
-	lostFileAway:       {"a node with a warm file is stopped", filed, withCause, verifying},
 	lostFileUnverified: {"a node was lost that a warm file depends on", filed, untilWritten, caveats},
-	lostFileLog:        {"a warm file missed a burst, or stayed away too long", filed, untilWritten, logLimits},
 	lostWithheld:       {"a restart or a burst came within an hour of an unverifiable file", wholeSite, untilWritten, caveats},
 	lostClockChanged:   {"the wall clock was changed in a stop", expiring, untilWritten, promises},
 
@@ -118,22 +95,18 @@ var excuses = [...]terms{
 	lostOnTrial:     {"it was written on a machine on trial", oneValue, untilWritten, returns},
 	lostFlushed:     {"a node that may have had it was flushed", oneValue, untilWritten, promises},
 	lostExpired:     {"its TTL has run out", oneValue, untilWritten, promises},
-	lostEvicted:     {"the cache was filled", shareOfHotSet, untilWritten, promises},
+	lostEvicted:     {"the cache was filled, or the log of changes by a bulk job", shareOfHotSet, untilWritten, promises},
 	lostTwinAged:    {"the twin had a fault, a burst, a flush or no link", wholeSite, withRun, twins},
 	lostTwinFlushed: {"a database of the twin was flushed", oneDatabase, untilWritten, twins},
 
 	oldAfterCrash:   {"a node ended without a word to its copies", earlierChanges, afterTakeover, oldValues},
 	oldUndone:       {"a node ended without a word to its copies, under keep", uncopiedChanges, untilWritten, crashCopies},
-	oldEditedCopy:   {"a copy was edited in a split, under keep", missedByEdit, untilOverwritten, crashCopies},
 	oldSidesApart:   {"the sides of a split have not met", changesInSplit, withCause, caveats},
-	oldAfterSplit:   {"the sides of a split have met", changesInSplit, afterTenMinutes, oldValues},
 	oldFromTrial:    {"a tried machine served without its cluster", oneValue, afterTenMinutes, returns},
 	oldBackdated:    {"a node restarted in a split with its clock set ahead", changesInSplit, untilWritten, oldValues},
 	oldClockChanged: {"a TTL ran by a wall clock that was changed", expiring, untilWritten, promises},
 
 	oldLostAtMeeting: {"a node crashed, or stopped without saving, just as the sides of a split met", changesInItsSlots, untilWritten, oldValues},
-	oldSavedBehind:   {"a node saved while a job and a lag held its copies up, and is not back", changesBehindJob, withCause, savedCopies},
-	oldRenewedUnsent: {"that node had just started, and the copy was renewed under keep", changesBehindJob, untilWritten, untoldCopies},
 
 	oldNoLink:      {"it was changed while there was no link", changesAcrossLink, untilWritten, twins},
 	oldUntoldCrash: {"it was changed just before a crash", changesAcrossLink, untilWritten, twins},
@@ -210,27 +183,19 @@ var (
 	orphanedSlots = scope{"values in the slots of that node", func(o occasion, k *key, _ *change) bool {
 		return time.Since(k.orphaned[o.site.index]) < fadingLasts
 	}}
-	writtenSince = scope{"values written since it began", func(o occasion, _ *key, v *change) bool {
-		return !v.to.Before(o.from)
-	}}
 	olderThanStop = scope{"values from before that stop", func(o occasion, _ *key, v *change) bool {
 		return !v.filed && v.from.Before(o.node.ended)
 	}}
 	editedInItsSlots = scope{"edits that stand-ins have made in the slots of that copy", func(o occasion, k *key, v *change) bool {
 		return v.partial && v.from.After(o.from) && (o.node.node.View().OwnerID(k.slot) == o.node.node.ID())
 	}}
-	moving = scope{"values on their way to another node", func(o occasion, k *key, v *change) bool {
-		return !v.filed && !o.site.served(k, v, nil) && (o.from.IsZero() || v.by.born.Before(o.from))
-	}}
 
 	oneValue          = scope{text: "that value"}
-	shareOfHotSet     = scope{text: "5 % of the hot set at each audit"}
+	shareOfHotSet     = scope{text: "5 % of the hot set at each audit; values without a class whose copies have all missed the job"}
 	uncopiedChanges   = scope{text: "changes that WAIT had not confirmed, and that had no time to arrive"}
 	earlierChanges    = scope{text: "uncopied changes if a site with replicas was at rest, otherwise all earlier ones"}
-	missedByEdit      = scope{text: "changes of that key that its owner made before it was replaced"}
 	changesInSplit    = scope{text: "changes in the split, or not copied before it"}
 	changesInItsSlots = scope{text: "changes in that split that it made, or that are in its slots"}
-	changesBehindJob  = scope{text: "changes on that node since its last job"}
 	changesAcrossLink = scope{text: "changes that the link had to carry"}
 )
 

@@ -27,6 +27,7 @@ type key struct {
 	changes []*change // in the order in which they were sent
 
 	renewals []*change // of its TTL, unless they have found no key
+	flushes  []*change // that may have met it or not, so that changes lacks them
 	// For each site: when its slot last lost its owner under fade, and while its entry may fade.
 	orphaned [2]time.Time
 	doubts   [2]period
@@ -81,16 +82,25 @@ type change struct {
 	// Of a new TTL. extends: it is certainly no shorter than the one before. contested: it may be no shorter than
 	// the one that its node knew, which had missed a write or a renewal. Those outrank it, or have the later deadline.
 	extends, contested bool
+	// Of a new TTL too. shortens: it may be the first one on its node, or a shorter one, and so a change. outranked:
+	// its node may have missed a change, which then holds.
+	shortens, outranked bool
+
+	refused bool    // its condition did not hold, so it has changed nothing
+	plain   bool    // it is a SET without a condition
+	side    side    // of by
+	rival   *change // see noteRival
 
 	confirmed time.Time // by WAIT; zero: it was not
 	copies    int       // how many crashes the value has to survive; see countCopies
 	promoted  bool      // it has had to survive one
 
 	// What has become of the value since.
-	excuse  excuse    // why it may be gone
-	fades   time.Time // from when a copy of it may be gone; zero: it is none
-	filed   bool      // it has been in a warm file only, and was not seen since
-	untimed bool      // it has been in a warm file while the wall clock was changed
+	excuse     excuse    // why it may be gone
+	fades      time.Time // from when a copy of it may be gone; zero: it is none
+	filed      bool      // it has been in a warm file only, and was not seen since
+	replicated bool      // a replica of it was due when it went into that file
+	untimed    bool      // it has been in a warm file while the wall clock was changed
 	// backdated is the beginning of the split in which it was made, if its node has then restarted with its clock set ahead.
 	backdated time.Time
 	// lostAtMeeting is set in check_ends.go.
@@ -128,6 +138,7 @@ func (w *world) record(op operation) {
 	k := op.key
 	c := &change{what: op.args[0], value: op.value, by: op.by, from: op.from, to: op.to, sure: op.ok(), ttl: op.ttl,
 		pair: op.pair, routed: true, lag: time.Duration(op.by.lag.Load()), backlog: op.by.backlog}
+	c.side = w.sideOf(op.by)
 	switch op.verb {
 	case opRenew:
 		w.recordRenewal(op, c)
@@ -149,11 +160,13 @@ func (w *world) record(op operation) {
 	case opChange:
 		if op.ok() && op.reply.IsNull() { // as for a lock
 			c.value, c.sure = "", false
+			c.refused = true
 		}
 	case opLock:
 		if op.ok() && op.reply.IsNull() {
 			// It has changed nothing here, but might have on the other side of a split.
 			c.value, c.sure = "", false
+			c.refused = true
 		} else if op.ok() {
 			w.checkAbsence(k, op.call, "a lock has got a second holder")
 		}
@@ -163,8 +176,8 @@ func (w *world) record(op operation) {
 	switch {
 	case op.by.trial:
 		c.excuse = lostOnTrial
-	case s.wasApart(op.from, op.to): // the split may have ended before its pipeline
-		c.excuse = lostWrittenInSplit
+	case w.isBehindOverflow(op.by):
+		c.excuse = lostEvicted
 	case op.from.Before(s.lastHarm):
 		c.excuse = lostInFlight
 	case op.by.closing && op.by.dir != "": // it has saved before the pipeline ended
@@ -172,12 +185,9 @@ func (w *world) record(op operation) {
 	}
 
 	c.partial = op.isPartial()
+	c.plain = (op.verb == opSet) && !c.partial
 	k.inheritDoubt(c, c.partial)
-
-	// A cluster lists no changes for a node that it has never met. So this value may fade, and later edits with it.
-	if (c.excuse == lostWrittenInSplit) && op.by.seeking {
-		k.doubt(s, time.Now())
-	}
+	k.noteRival(c)
 	k.changes = append(k.changes, c)
 }
 
@@ -210,7 +220,17 @@ func (k *key) origin(value string) *change {
 
 // latest returns the value that a key has at a site if nothing was lost; nil if it has none, or
 // nobody can know which.
-func (k *key) latest(s *site) (last *change) {
+func (k *key) latest(s *site) *change {
+	v := k.lastWritten(s)
+	if (v == nil) || k.isDisputed(v) {
+		return nil
+	}
+
+	return v
+}
+
+// lastWritten is latest without regard to what the other side of a split has done to the key.
+func (k *key) lastWritten(s *site) (last *change) {
 	for _, c := range k.changes {
 		switch {
 		case c.by.trial: // that removes nothing in a cluster

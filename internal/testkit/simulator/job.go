@@ -33,8 +33,7 @@ func (w *world) job(a Act) bool {
 
 	keys := w.number(a.Words[1], 0)
 	w.mu.Lock()
-	entry.lastJob = time.Now()
-	entry.backlog = entry.lastJob.Add(jobWrites * time.Duration(entry.lag.Load()))
+	entry.backlog = time.Now().Add(jobWrites * time.Duration(entry.lag.Load()))
 	w.noteBurst(entry, keys)
 	w.mu.Unlock()
 

@@ -27,12 +27,11 @@ type site struct {
 	stopping         string // how the latest `cluster stop` ends its processes
 
 	observed  time.Time
-	disturbed time.Time     // the latest cause for a split: a fault, or a start
-	troubled  time.Time     // since when the world troubles it; zero: it does not
-	split     bool          // two processes serve without being members of each other
-	splits    []period      // in which it was apart
-	skipped   time.Duration // by how much restarts in the latest of them have put clocks ahead
-	starts    int           // of processes in the latest of them
+	disturbed time.Time // the latest cause for a split: a fault, or a start
+	troubled  time.Time // since when the world troubles it; zero: it does not
+	split     bool      // two processes serve without being members of each other
+	splits    []period  // in which it was apart
+	starts    int       // of processes in the latest of them
 	settled   bool
 	since     time.Time // of that
 	// parted are the pairs of processes on different sides of the split, and partlyHealed is when
@@ -50,7 +49,8 @@ type site struct {
 	irregular bool
 
 	copying
-	burstChanges int // in all bursts that may have filled a list
+	burstChanges int    // in all bursts that may have filled a list
+	overflows    []side // that have had such a burst while a node was away
 
 	crashes []time.Time
 	burst   time.Time // the latest one that may have filled a list of changes
@@ -173,9 +173,6 @@ func (w *world) observeSplit(s *site) {
 	if split && time.Since(s.disturbed) > meetWithin {
 		w.report("unsettled", "the nodes of %s are split, and nothing has kept them apart for %v", s.name, meetWithin)
 	}
-	if split && !s.split {
-		w.excuse(lostMovingAtSplit, occasion{site: s, from: s.troubled})
-	}
 	s.split = split
 	s.observeSides()
 
@@ -198,8 +195,7 @@ func (w *world) observeSplit(s *site) {
 			from = s.troubled
 		}
 		s.splits, s.reconciled = append(s.splits, period{from: from}), false
-		s.skipped, s.starts = 0, 0
-		w.excuse(lostWrittenInSplit, occasion{site: s, from: from})
+		s.starts = 0
 		w.link.harmed(w, s)
 	case !apart && s.apart():
 		s.splits[len(s.splits)-1].to = time.Now()
@@ -297,6 +293,9 @@ func (s *site) share() {
 		p.verified = p.verified || !s.awaitsFiles()
 	}
 	s.reconciled = !s.apart()
+	if s.reconciled && !s.awaitsFiles() {
+		s.overflows = nil
+	}
 	s.harmed = s.harmed && time.Since(s.since) < harmsFor
 }
 

@@ -48,6 +48,7 @@ func (w *world) save(a Act) (done bool) {
 		w.mu.Lock()
 		possible := p.dir != "" && p.ending == ""
 		if possible {
+			w.noteStopOrder(p)
 			w.noteMove(p)
 		}
 		w.mu.Unlock()

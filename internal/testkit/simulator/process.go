@@ -38,7 +38,6 @@ type process struct {
 	memory  int64
 	clock   time.Duration
 	trial   bool
-	seeking bool // it has started with late seeds, so its cluster may not know of it
 	born    time.Time
 	node    *node.Node
 	server  *server.Server
@@ -70,10 +69,9 @@ type process struct {
 	diskFull bool
 	standing
 
-	lastJob     time.Time
-	backlog     time.Time // until when a lag may hold the copies of that job up
-	savedBehind bool      // see noteSave
-	toldAlone   bool      // see noteLoneStop
+	backlog    time.Time // until when a lag may hold the copies of that job up
+	replicated bool      // see noteStopOrder
+	toldAlone  bool      // see noteLoneStop
 }
 
 func (p *process) String() string { return p.host }
@@ -99,7 +97,6 @@ func (w *world) openWith(m *machine, inherited *node.Inherited) *process {
 	m.used = true
 	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(),
 		killed: make(chan struct{}), done: make(chan struct{})}
-	p.seeking = m.seeds == seedsLate
 	o := w.options(p)
 	o.Inherited = inherited
 	w.mu.Unlock()
@@ -214,11 +211,9 @@ func (w *world) endInOrder(p *process, how string) {
 	if p.ending != "" {
 		return
 	}
+	w.noteStopOrder(p)
 	p.ending, p.told = how, time.Now()
 	p.toldAlone = p.started && (p.node.View().Len() == 1)
-	if how == endSave {
-		p.noteSave()
-	}
 	w.noteMove(p)
 	started := p.started
 	limit := cmp.Or(w.drainLimit, setting.DefaultDrainLimit)

@@ -1,7 +1,6 @@
 package simulator
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -63,13 +62,43 @@ func (w *world) recordRenewal(op operation, r *change) {
 	if op.ok() && !found && r.what != "PERSIST" {
 		w.checkAbsence(k, op.call, r.what+" has missed a key")
 	}
-	if v := k.latest(r.site()); v != nil {
+	if !found && !op.unsure {
+		return
+	}
+
+	r.shortens = k.mayShorten(r)
+	k.noteRival(r)
+	if v := k.lastWritten(r.site()); v != nil {
 		w.classifyRenewal(k, v, r)
-		v.excuse = cmp.Or(v.excuse, w.excuseRenewal(k, v, r, found))
+		if (v.excuse == noExcuse) && w.isBehindOverflow(r.by) {
+			v.excuse = lostEvicted
+		}
 	}
-	if found || op.unsure {
-		k.renewals = append(k.renewals, r)
+	k.renewals = append(k.renewals, r)
+}
+
+// outlasts tells whether a new TTL certainly ends no sooner than that of an earlier write or renewal.
+func (c *change) outlasts(earlier *change) bool {
+	return (c.ttl == 0) || ((earlier.ttl != 0) && !c.from.Add(c.ttl).Before(earlier.to.Add(earlier.ttl)))
+}
+
+// mayShorten tells whether a new TTL may be the first one that a key has on its node, or a shorter one. That node
+// has the last TTL that it has heard of, or any later one.
+func (k *key) mayShorten(r *change) bool {
+	stored := slices.DeleteFunc(slices.Clone(k.changes), func(c *change) bool { return c.value == "" })
+	all := append(stored, k.renewals...)
+	slices.SortStableFunc(all, func(a, b *change) int { return a.from.Compare(b.from) })
+
+	for _, earlier := range slices.Backward(all) {
+		if !r.outlasts(earlier) {
+			return true
+		}
+		if earlier.sure && r.by.hasHeard(earlier) {
+			break
+		}
 	}
+
+	return false
 }
 
 // mayMiss tells whether the node of a renewal may not have heard of an earlier change. w.mu is held.
@@ -83,27 +112,11 @@ func (w *world) mayMiss(r, earlier *change) bool {
 // classifyRenewal compares a new TTL with all that the key may have had on that node. w.mu is held.
 func (w *world) classifyRenewal(k *key, v, r *change) {
 	earlier := append(k.renewalsOf(v), v)
-	outlasts := func(e *change) bool { return r.ttl == 0 || (e.ttl != 0 && !r.from.Add(r.ttl).Before(e.to.Add(e.ttl))) }
 	missed := func(e *change) bool { return w.mayMiss(r, e) }
 
-	r.extends = !missed(v) && !slices.ContainsFunc(earlier, func(e *change) bool { return !outlasts(e) })
-	r.contested = missed(v) || (slices.ContainsFunc(earlier, missed) && slices.ContainsFunc(earlier, outlasts))
-}
-
-// excuseRenewal returns why a new TTL may cost a key its value. One that found it up to date may not. Neither may
-// one that extends its life, if its node has missed only others of that kind.
-func (w *world) excuseRenewal(k *key, v, r *change, found bool) excuse {
-	s := r.site()
-	apart := w.troubled(s) || !s.reconciled
-	if !found && (apart || v.filed) {
-		return lostRenewedAbsent
-	}
-
-	conflicts := func(earlier *change) bool { return w.mayMiss(r, earlier) && !(r.extends && earlier.extends) }
-	if conflicts(v) || slices.ContainsFunc(k.renewalsOf(v), conflicts) {
-		return lostRenewedBehind
-	}
-	return noExcuse
+	r.extends = !missed(v) && !slices.ContainsFunc(earlier, func(e *change) bool { return !r.outlasts(e) })
+	r.contested = missed(v) || (slices.ContainsFunc(earlier, missed) && slices.ContainsFunc(earlier, r.outlasts))
+	r.outranked = missed(v) || slices.ContainsFunc(earlier, func(e *change) bool { return e.shortens && missed(e) })
 }
 
 // renewalsOf lists the renewals that may have met a value.
@@ -129,7 +142,7 @@ func (w *world) earliestDeadline(k *key, v *change) time.Time {
 	for _, r := range k.renewalsOf(v) {
 		undone := slices.ContainsFunc(r.site().exits, func(e exit) bool { return e.mayUndo(r) })
 		renewed := r.from.Add(r.lifetime())
-		if (r.sure && !undone) || renewed.Before(deadline) {
+		if (r.sure && !undone && !r.outranked) || renewed.Before(deadline) {
 			deadline = renewed
 		}
 	}

@@ -25,8 +25,7 @@ func scriptsIn(t *testing.T, dir string, least int) []string {
 }
 
 // TestOtherScripts runs what has been found before. Each file begins with its symptom. Those in
-// testdata/long are slow, and run only with RINGCACHE_LONG=1. The gate has time for half of the others, and
-// make check runs them all.
+// testdata/long are slow, and run only with RINGCACHE_LONG=1. make check runs the others.
 func TestOtherScripts(t *testing.T) {
 	paths := scriptsIn(t, "testdata", 10)
 	long := scriptsIn(t, "testdata/long", 10)
@@ -35,8 +34,6 @@ func TestOtherScripts(t *testing.T) {
 		t.Skip("TestShareOfScripts has the short ones")
 	case os.Getenv("RINGCACHE_LONG") == "1":
 		paths = append(paths, long...)
-	case os.Getenv("TESTS_IN_GATE") == "1":
-		paths = slices.DeleteFunc(paths, func(path string) bool { return crc32.ChecksumIEEE([]byte(filepath.Base(path)))%2 == 0 })
 	}
 	runScripts(t, slices.DeleteFunc(paths, isInShare))
 }

@@ -36,7 +36,6 @@ const (
 type stumbling struct {
 	absence
 	mover *machine
-	lent  []*session // that the mover had when it began to stop for a restart
 }
 
 func (w *world) stumble(a Act) bool {
@@ -175,7 +174,6 @@ func (x *stumbling) beginMove() {
 	case inRemoval:
 		w.drain(mover)
 	case inDrain:
-		x.lent = x.sessionsOf(x.mover)
 		w.limitDrains(w.duration(x.options["drain-timeout"], 0))
 		w.term(mover)
 		w.limitDrains(0)
@@ -244,9 +242,6 @@ func (x *stumbling) fall() {
 	}
 	if len(victims) > 0 && by != byKill && x.options["revoke"] != "" {
 		x.revokeUnheard(victims[0], lasts)
-	}
-	if (len(victims) > 0) && (x.victim != x.mover) {
-		x.exposeLent(victims[0])
 	}
 
 	switch by {

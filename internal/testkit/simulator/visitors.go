@@ -52,7 +52,6 @@ type session struct {
 	value    string    // "": it has ended
 	deadline time.Time // by the calls that were confirmed
 	unknown  bool      // a change has failed, and may yet run
-	exposed  bool      // see two_out.go
 }
 
 // visitors is the application. One goroutine at a time uses it.
@@ -179,7 +178,7 @@ func (v *visitors) read(entry *process, sessions []*session, final bool) (found 
 		case !c.reply.IsNull() && got != s.value:
 			v.w.report("old", "%s returns %q for %s, which the application has left as %q", c.by, got, s.name, s.value)
 		case c.reply.IsNull() && s.value != "" && s.deadline.Sub(c.to) > lifeSlack:
-			v.reportLoss(s, "%s has no %s, which was renewed until %s", c.by, s.name, v.w.stamp(s.deadline))
+			v.w.report("lost", "%s has no %s, which was renewed until %s", c.by, s.name, v.w.stamp(s.deadline))
 		}
 	}
 
@@ -271,7 +270,7 @@ func (v *visitors) checkAll(entry *process) {
 		c := calls[i]
 		deadline := c.to.Add(time.Duration(c.reply.Int) * time.Millisecond)
 		if c.ok() && s.deadline.Sub(deadline) > lifeSlack {
-			v.reportLoss(s, "%s was renewed until %s, and expires at %s on %s", s.name, v.w.stamp(s.deadline), v.w.stamp(deadline), c.by)
+			v.w.report("lost", "%s was renewed until %s, and expires at %s on %s", s.name, v.w.stamp(s.deadline), v.w.stamp(deadline), c.by)
 		}
 	}
 }
