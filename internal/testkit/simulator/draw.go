@@ -33,7 +33,8 @@ type author struct {
 const maxSpent = 20 * time.Minute
 
 // Draw makes the script of a seed. Every third is about failovers, and one in eighteen each about grace,
-// blackouts, absences and faults in a move. Each of the others switches on a random subset of the moves, so that rare ones meet.
+// blackouts, absences, crashes at bad moments and faults in a move.
+// Each of the others switches on a random subset of the moves, so that rare ones meet.
 func Draw(seed uint64) Script {
 	d := &author{Rand: rand.New(rand.NewPCG(seed, 0x72696e67)), up: map[string]bool{}, used: map[string]bool{}}
 	if seed%3 == 2 {
@@ -44,6 +45,7 @@ func Draw(seed uint64) Script {
 		d.addClass(seed)
 		d.addForgetting(seed)
 		d.addPlacement(seed)
+		d.addMemory(seed)
 		return d.script
 	}
 
@@ -63,6 +65,13 @@ func Draw(seed uint64) Script {
 		d.drawAbsences()
 		d.addCompression(seed / 18)
 		d.addUnsharded(seed / 18)
+		d.addMemory(seed)
+		return d.script
+	}
+
+	if (seed%18 == 7) && (seed > firstSeeds) {
+		d.drawSuccessions()
+		d.addMemory(seed)
 		return d.script
 	}
 
@@ -74,6 +83,8 @@ func Draw(seed uint64) Script {
 	if seed%18 == 1 && seed > 18 { // the first seeds are those of CI, whose unchecked share has a bound
 		d.drawStumbles()
 		d.addUnsharded(seed / 18)
+		d.addFill()
+		d.addMemory(seed)
 		return d.script
 	}
 

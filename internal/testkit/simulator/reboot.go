@@ -47,6 +47,11 @@ func (w *world) reboot(a Act) bool {
 		return false
 	}
 
+	var held *holdings
+	if a.Options["locks"] == "yes" {
+		held = w.takeHoldings(entry)
+	}
+
 	sessions := w.logIn(entry)
 	if sessions == nil || !w.stopForReboot(a, all.nodes) {
 		return false
@@ -56,7 +61,7 @@ func (w *world) reboot(a Act) bool {
 	w.awaits = true
 	w.mu.Unlock()
 
-	w.startUnderVisits(entry.machine.site, all.nodes, w.duration(a.Options["gap"], 0), sessions)
+	w.startUnderVisits(entry.machine.site, all.nodes, w.duration(a.Options["gap"], 0), sessions, held)
 	w.settle()
 	w.checkAfterReboot(entry.machine.site, sessions)
 
@@ -96,7 +101,7 @@ func (w *world) stopForReboot(a Act, nodes []string) bool {
 
 // startUnderVisits returns when the site has been calm for a second, or shortly before await-members is over.
 // From then on a miss is allowed, and a renewal that misses would end its session.
-func (w *world) startUnderVisits(s *site, nodes []string, gap time.Duration, sessions []*rebootSession) {
+func (w *world) startUnderVisits(s *site, nodes []string, gap time.Duration, sessions []*rebootSession, held *holdings) {
 	began := time.Now()
 	restless := began
 	visitsEnd := began.Add(awaitMembersFor - callWait)
@@ -109,6 +114,9 @@ func (w *world) startUnderVisits(s *site, nodes []string, gap time.Duration, ses
 		if entry := w.entry([]string{s.name}); entry != nil {
 			from := round * visitsAtOnce % len(sessions)
 			w.visit(entry, sessions[from:from+visitsAtOnce], round)
+			if held != nil {
+				w.contend(entry, held, from)
+			}
 		}
 
 		w.mu.Lock()
@@ -207,6 +215,7 @@ func (d *author) addReboot(seed uint64) {
 	d.script = d.script[:at+1]
 
 	d.say("wait %v", 2*calmAfter)
-	d.say("reboot east by=%s apart=%v gap=%v", pick(d, []string{"term", "term", "keep"}), d.around(2*time.Second), d.around(3*time.Second))
+	d.say("reboot east by=%s apart=%v gap=%v locks=%s", pick(d, []string{"term", "term", "keep"}), d.around(2*time.Second),
+		d.around(3*time.Second), yesNo(d.chance(50)))
 	d.script = append(d.script, rest...)
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
+// baseline is the folder of TestBaseline.
+const baseline = "testdata/baseline"
+
 // scriptsIn lists the scripts of a folder, and fails if one cannot be read.
 func scriptsIn(t *testing.T, dir string, least int) []string {
 	t.Helper()
@@ -65,7 +68,7 @@ func runScripts(t *testing.T, paths []string) {
 				t.Error("the script has upset no return")
 			}
 			for _, a := range s { // these have conditions of their own, and a script would pass without them
-				if slices.Contains([]string{"away", "stumble", "blackout", "reboot", "job", "trip", "swamp", "strand", "unplug", "outrun", "blip", "relapse", "forget"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
+				if slices.Contains([]string{"away", "stumble", "blackout", "reboot", "job", "trip", "swamp", "strand", "unplug", "outrun", "blip", "relapse", "forget", "failover", "bounce"}, a.Verb) && r.Counts["act "+a.Verb] == 0 {
 					t.Errorf("%s did nothing", a)
 				}
 			}
@@ -93,17 +96,44 @@ func TestKnownScripts(t *testing.T) {
 			if !listed {
 				t.Fatal("DESIGN.md has no row for it under Known scripts")
 			}
-			if os.Getenv("RINGCACHE_LONG") != "1" {
-				return
-			}
 
 			kinds, _, _ := strings.Cut(row, " |")
-			r := Run(t, load(t, path), traceTo())
-			t.Logf("findings: %v", r.Findings)
-			if slices.ContainsFunc(r.Findings, func(f Finding) bool { return !strings.Contains(kinds, f.Kind) }) {
-				t.Errorf("only findings of kind %s are known", kinds)
-			}
+			runFailing(t, path, kinds)
 		})
+	}
+}
+
+// TestBaseline is for scripts that the promises cover, and that the nodes do not pass yet. The header of each names
+// the kinds of its findings.
+func TestBaseline(t *testing.T) {
+	for _, path := range slices.Concat(scriptsIn(t, baseline, 0), scriptsIn(t, baseline+"/long", 0)) {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
+			text, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			_, rest, named := strings.Cut(string(text), "\n# finding: ")
+			if !named {
+				t.Fatal(`its header needs a line such as "# finding: lost old"`)
+			}
+
+			kinds, _, _ := strings.Cut(rest, "\n")
+			runFailing(t, path, kinds)
+		})
+	}
+}
+
+// runFailing runs a script that may have findings of some kinds, and of no other. It does nothing without RINGCACHE_LONG=1.
+func runFailing(t *testing.T, path, kinds string) {
+	if os.Getenv("RINGCACHE_LONG") != "1" {
+		return
+	}
+
+	r := Run(t, load(t, path), traceTo())
+	t.Logf("findings: %v", r.Findings)
+	if slices.ContainsFunc(r.Findings, func(f Finding) bool { return !strings.Contains(kinds, f.Kind) }) {
+		t.Errorf("only findings of kind %s are known", kinds)
 	}
 }
 

@@ -33,9 +33,12 @@ var verbs = map[string]verb{
 	"link":     {"add|pause|resume|remove", 1, (*world).changeLink},
 
 	"blackout": {"NODE [by=kill|silent|cut|respawn|away|unsaved] [after=DURATION] [apart=DURATION] [save=yes|no] [empty=yes|no]", 1, (*world).blackOut},
-	"reboot":   {"SITE [by=term|keep] [apart=DURATION] [gap=DURATION]", 1, (*world).reboot},
+	"reboot":   {"SITE [by=term|keep] [apart=DURATION] [gap=DURATION] [locks=yes|no]", 1, (*world).reboot},
 
 	"away": {"NODE [by=freeze|unplug|cut|save|term|kill,...] [for=DURATION] [revoke=lag|overflow] [meanwhile=save|term] [upset=import|agreement]", 1, (*world).away},
+
+	"failover": {"SITE [with=cut|crash|job|scripts] [replica=N] [for=DURATION] [then=DURATION]", 1, (*world).failOver},
+	"bounce":   {"NODE", 1, (*world).bounce},
 
 	"comeback": {"NODE... [step=N] [after=DURATION] [kill=NODE] [term=NODE]", 1, (*world).comeBack},
 
