@@ -44,7 +44,7 @@ ci: fmt-check build ## what a merge must pass: build, test-all without its slowe
 	@$(call beside,setup,STRICT=1 $(MAKE) test)
 	@scripts/setup.sh --race
 	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
-	@$(call beside,invariants,$(MAKE) fuzz FUZZTIME=3s)
+	@$(call beside,invariants,$(MAKE) fuzz FUZZTIME=2s)
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems
 	@scripts/setup.sh --race

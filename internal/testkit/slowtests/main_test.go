@@ -99,7 +99,7 @@ func TestOnlyTheSlowestTestsOfAllModulesLeaveTheGate(t *testing.T) {
 		slow.keptFile:      file("./a TestGuarantee"),
 		slowest.keptFile:   file("./a TestOnlyOfItsKind"),
 		slowest.file:       file(),
-		"bin/test-all.times": timings(1, "/a TestSlow 5", "/a TestSlowest 9", "/a TestGuarantee 9", "/a TestOnlyOfItsKind 9",
+		"bin/test-all.times": timings(1, "/a TestSlow 3", "/a TestSlowest 9", "/a TestGuarantee 9", "/a TestOnlyOfItsKind 9",
 			"/a TestTagged 9", "/nested TestNested 9"),
 	}
 
