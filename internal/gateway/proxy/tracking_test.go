@@ -61,12 +61,15 @@ func trackingOptInAndNoLoop(t *testing.T, p *Proxy, c *conn) {
 	eventually(t, "the connections to close", func() bool { return p.metric("tracking_clients") == 0 })
 }
 
-func trackingBroadcasts(t *testing.T, p *Proxy, c *conn) {
-	// The node that holds a key's replica may report its change once more, at any later time.
+// broadcastsTo returns hears for a client with BCAST. As a replica of Redis does, the node that holds a key's replica
+// reports its change too, at any later time.
+func broadcastsTo(t *testing.T, c *conn) (hears func(want ...string)) {
 	var reported []string
-	hears := func(want ...string) {
+
+	return func(want ...string) {
 		t.Helper()
-		for len(want) > 0 {
+
+		for want = slices.Clone(want); len(want) > 0; {
 			got := c.read(1)
 			if !slices.Contains(want, got) && !slices.Contains(reported, got) {
 				t.Fatalf("got %q, want one of %q", got, want)
@@ -78,7 +81,10 @@ func trackingBroadcasts(t *testing.T, p *Proxy, c *conn) {
 			}
 		}
 	}
+}
 
+func trackingBroadcasts(t *testing.T, p *Proxy, c *conn) {
+	hears := broadcastsTo(t, c)
 	other := dial(t, p.Addr())
 	c.track("BCAST PREFIX {a} PREFIX {b}")
 	other.want("MSET other 1 {a}1 1 {b}1 1", "OK")
@@ -169,7 +175,7 @@ func TestTrackedKeysAreInvalidatedWhenTheirSlotsMove(t *testing.T) {
 	writer.want("MSET"+numbered(" k%d 1", n), "OK")
 	all := strings.Split(strings.TrimSuffix(numbered("[invalidate [k%d]];", n), ";"), ";")
 	reader.hears(all...)
-	follower.hears(all...)
+	broadcastsTo(t, follower)(all...)
 }
 
 func TestClientsBeyondLinksReadWithoutCaching(t *testing.T) {
