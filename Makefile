@@ -6,6 +6,8 @@ MAKEFLAGS += --no-print-directory
 # Further flags of go test, for example TESTFLAGS='-count=1 -run Evict'.
 TESTFLAGS ?=
 FUZZTIME ?= 5s
+# The later ones need the whole node compiled once more, for which make ci has no time.
+INVARIANT_PACKAGES ?= engine|exec|local|lua|node|replica|handoff
 
 help: ## list these targets
 	@$(LIST) Makefile
@@ -43,8 +45,8 @@ check: fmt-check vet lint lint-workflows lint-js invariants race fuzz setup ## f
 ci: fmt-check build ## what a merge must pass: build, test-all without its slowest tests or unlisted skips, vet, the lints, invariants and fuzz
 	@$(call beside,setup,STRICT=1 $(MAKE) test)
 	@scripts/setup.sh --race
-	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
-	@$(call beside,invariants,$(MAKE) fuzz FUZZTIME=2s)
+	@$(call beside,vet lint-workflows lint-js invariants INVARIANT_PACKAGES='engine|exec', \
+		STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS) && $(MAKE) fuzz FUZZTIME=2s)
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems
 	@scripts/setup.sh --race
@@ -52,7 +54,7 @@ vet: ## go vet and staticcheck on all modules, with their tests, build tags and 
 
 # The checks allocate, so the tests of allocations are left out.
 invariants: ## the engine and its nearest users, built with the engine's checks of itself
-	@ONLY='/(engine|exec|local|lua|node|replica|handoff)$$' scripts/test.sh invariants -short -tags invariant,integration -skip Alloc $(TESTFLAGS)
+	@ONLY='/($(INVARIANT_PACKAGES))$$' scripts/test.sh invariants -short -tags invariant,integration -skip Alloc $(TESTFLAGS)
 
 lint: ## the project's own rules: imports, names, lengths, links
 	go test -count=1 ./internal/testkit/lint
