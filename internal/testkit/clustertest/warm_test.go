@@ -119,7 +119,7 @@ func TestWarmRestartOneTookOver(t *testing.T) {
 		s.Rumours.Bury(s.ID("a"), s.ID("b"))
 		pass(time.Second)
 		b := openWarm(t, s, "b", dir, "a")
-		s.Settled(watched()...)
+		s.Settled(everySlot()...)
 		if keys := keysOf(b, ofB); keys != len(ofB) {
 			t.Errorf("%d keys came back", keys)
 		}
@@ -137,7 +137,7 @@ func TestWarmRestartWitnessRestarted(t *testing.T) {
 		pass(100 * time.Millisecond)
 		s.Add("c", "a")
 		b := openWarm(t, s, "b", dir, "a")
-		s.Settled(watched()...)
+		s.Settled(everySlot()...)
 		if keys := keysOf(b, ofB); keys != len(ofB) || b.Node.Barrier().Counts().Fading > 0 {
 			t.Errorf("%d keys came back", keys)
 		}
