@@ -27,7 +27,6 @@ type Member struct {
 	HitsPerSec, MissesPerSec float64       // over the last ten seconds
 	P99                      time.Duration // of commands, in the worst of the last ten seconds
 	MembersLost              uint64        // members that it has taken for dead
-	FeatureLevel             int           // of the member with the earliest release; it says what all of them can do
 }
 
 // Change is a move of slots or keys that is running on this node.

@@ -103,8 +103,6 @@ func withheldText(s *controlapi.Status) string {
 	switch {
 	case s.Withheld.Slots > 0:
 		return s.Withheld.String() + advice
-	case s.Fading.WithheldSlots > 0: // an earlier release tells no more
-		return fmt.Sprintf("%d slots: saved entries are not served until a missing node is back", s.Fading.WithheldSlots) + advice
 	}
 
 	return ""

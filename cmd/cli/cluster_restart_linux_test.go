@@ -181,7 +181,7 @@ func TestRestartInPlaceIsRefusedBeforehand(t *testing.T) {
 		"permission denied":     func() { last.link(filepath.Join(last.dir, "ring.yaml")) },
 		"exit status 7":         func() { last.script("exit 7") },
 		"does not answer as":    func() { last.script("echo hello") },
-		"is an earlier release": func() { last.script("echo 'ringcache: unknown flag: --check-restart' >&2; exit 2") },
+		"is an earlier release": func() { last.script(`echo '{"format": 1, "version": "v0.3.0"}'`) },
 		"unknown key":           func() { last.configure("max-memroy: 1gb") },
 		"missing.acl":           func() { last.configure("aclfile: " + missing + ".acl") },
 		"missing.pem": func() {

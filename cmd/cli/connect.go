@@ -19,7 +19,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -218,10 +218,10 @@ func adviseAddress(err error, cmd *cobra.Command, addrs []string) error {
 
 // plain rewords a node's error reply, or an interruption, for the user.
 func plain(err error) error {
-	if feature.UnknownCommand(err.Error()) {
-		return errors.New("the server does not know the command RING: it is no ring-cache node, or an older one")
+	if replycode.UnknownCommand(err.Error()) {
+		return errors.New("the server does not know the command RING: it is no ring-cache node")
 	}
-	if feature.UnknownSubcommand(err.Error()) {
+	if replycode.UnknownSubcommand(err.Error()) {
 		return errors.New("this node runs an earlier release, which lacks the command; give a newer one with --addr")
 	}
 	if strings.Contains(err.Error(), "NOAUTH") {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -82,8 +82,8 @@ func (d *deletion) run(cmd *cobra.Command, c *controlclient.Client) error {
 		bar.say(barLine(d.Prefix, float64(p.Slots)/ring.Slots, text))
 		return p, err
 	})
-	if err != nil && feature.UnknownCommand(err.Error()) {
-		return errors.New("the server does not know DELPREFIX: it is no ring-cache, or an earlier release")
+	if err != nil && replycode.UnknownCommand(err.Error()) {
+		return errors.New("the server does not know DELPREFIX: it is no ring-cache")
 	}
 	d.Keys, d.Bytes, d.TookMS = p.Keys, p.Bytes, time.Since(began).Milliseconds()
 	return err

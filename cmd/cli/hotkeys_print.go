@@ -64,7 +64,7 @@ func hotRows(w io.Writer, keys []controlapi.HotKey, when string) {
 
 func silentLine(w io.Writer, addrs []string) {
 	if len(addrs) > 0 {
-		fmt.Fprintln(w, "\nMissing, because they did not answer or run an earlier release:", strings.Join(addrs, ", "))
+		fmt.Fprintln(w, "\nMissing, because they did not answer:", strings.Join(addrs, ", "))
 	}
 }
 

@@ -35,7 +35,7 @@ func askMemory(ctx context.Context, c *controlclient.Client, _ []string) (m memo
 		return m, err
 	}
 
-	// An earlier release, or a user without the right to this question, still gets the curve.
+	// A user without the right to this question still gets the curve.
 	if compression, err := controlclient.Get[controlapi.Compression](ctx, c, "COMPRESSION"); err == nil {
 		m.Compression = &compression
 	}

@@ -79,7 +79,7 @@ type surveyed struct {
 }
 
 func (p *surveyed) Place(nodes []ring.Node, t *ring.Table) {
-	f := ring.PlaceGuarded(p.Placement, nodes, t, false)
+	f := ring.PlaceGuarded(p.Placement, nodes, t)
 	if f.Panicked() && p.warning.Load() == nil {
 		p.warning.Store(new(fmt.Sprintf("warning: %s panics for some sets of nodes, whose figures are then those of the default ring; first for %d nodes: %s\n%s",
 			p.Name(), len(nodes), f.Panic, f.Stack)))

@@ -23,7 +23,7 @@ func adviceText(w io.Writer, row controlapi.LoadedPrefix) {
 	case controlapi.WithheldTooWide:
 		fmt.Fprintln(w, "No rule is offered, because it might cover the whole application. Give these keys a prefix of their own.")
 	case controlapi.WithheldUnchecked:
-		fmt.Fprintln(w, "No rule is offered while a member is silent or of an earlier release, and cannot say what else it would cover.")
+		fmt.Fprintln(w, "No rule is offered while a member is silent, and cannot say what else it would cover.")
 	case controlapi.WithheldRereads:
 		fmt.Fprintln(w, rereadsText, "Remove the first read.")
 	}

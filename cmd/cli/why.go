@@ -30,7 +30,7 @@ See docs/operate/troubleshooting.md.`,
 		}
 
 		words := []string{"WHY", key.Key}
-		if key.DB != 0 { // earlier releases know no such option
+		if key.DB != 0 {
 			words = append(words, "DB", key.DB.String())
 		}
 		return controlclient.Get[controlapi.Why](ctx, c, words...)

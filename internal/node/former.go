@@ -9,8 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -51,6 +53,7 @@ type formerMembers struct {
 	path    string       // "": they are not kept
 	head    formerRecord // without Members
 	changed await.Signal
+	refusal atomic.Pointer[error] // see mayStartAlone
 
 	mu    sync.Mutex
 	list  []formerMember // the latest first; replaced, never changed
@@ -66,6 +69,20 @@ func (f *formerMembers) Register(r *service.Registry) {
 
 	f.changed = await.NewSignal()
 	r.Hook(service.Hooks{Tick: f.note, Joined: func(context.Context) { f.note() }})
+	if f.path == "" {
+		return
+	}
+
+	found := f.list
+	r.Hook(service.Hooks{Run: func() { f.keep(found) }})
+}
+
+// open reads the file, if the node keeps one.
+func (f *formerMembers) open() {
+	o := &f.n.o
+	if o.Standalone || (o.Port == 0) {
+		return
+	}
 	if o.DataDir == "" || o.Discovers { // a discovery knows better, and nothing tells whether it is still the same one
 		return
 	}
@@ -73,14 +90,18 @@ func (f *formerMembers) Register(r *service.Registry) {
 	f.path = filepath.Join(o.DataDir, formerFile)
 	f.head = formerRecord{Format: formerFormat, ID: f.n.id.String(), Cluster: o.ClusterName, Seeds: slices.Sorted(slices.Values(o.Seeds))}
 	if len(o.Seeds) == 0 { // a copy of the directory on another machine must stay alone
-		f.head.Seeds = []string{f.n.self.m.Addr()}
+		f.head.Seeds = []string{o.advertisedAddr()}
 	}
 	if err := f.read(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.n.log.Warn("the former members are not known; only the seeds are asked", "file", f.path, "error", err)
 	}
+}
 
-	found := f.list
-	r.Hook(service.Hooks{Run: func() { f.keep(found) }})
+// advertisedAddr is the address that the node will have in the View.
+func (o *Options) advertisedAddr() string {
+	self := topology.Member{Host: o.Host, Port: o.Port}
+
+	return self.Addr()
 }
 
 func (f *formerMembers) read() error {
@@ -179,6 +200,23 @@ func (f *formerMembers) latest() []formerMember {
 	return f.list
 }
 
+// asked returns those that a start looks for.
+func (f *formerMembers) asked() []formerMember {
+	all := f.latest()
+
+	return all[:min(len(all), maxFormerAsked)]
+}
+
+// mayStartAlone fails if the latest search has met a former member that runs another release. The cluster is then
+// still there, and this node would found a second one beside it.
+func (f *formerMembers) mayStartAlone() error {
+	if refusal := f.refusal.Load(); refusal != nil {
+		return *refusal
+	}
+
+	return nil
+}
+
 // welcomes tells whether a former member may join by this node. One that is starting itself gives the
 // seeds their time first: they would found a second cluster if they have lost their files.
 func (f *formerMembers) welcomes(asker topology.NodeID) bool {
@@ -223,12 +261,15 @@ func (f *formerMembers) find(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, formerWait)
 	defer cancel()
 
-	asked := f.latest()
-	asked = asked[:min(len(asked), maxFormerAsked)]
+	f.refusal.Store(nil)
+	asked := f.asked()
 	answers := make(chan string, len(asked))
 	for _, m := range asked {
 		wg.Go(func() { // ends with ctx
 			_, standing, err := f.n.conns.AskOnce(ctx, m.Addr, "RC.STANDING")
+			if errors.Is(err, errs.ErrOtherRelease) {
+				f.refusal.Store(&err)
+			}
 			if err != nil || len(standing.Elems) < 4 || standing.Elems[3].Int == 0 {
 				m.Addr = ""
 			}

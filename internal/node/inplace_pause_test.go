@@ -15,7 +15,6 @@ func TestCheckWasSilentAboutANodeTooLargeForHoldDown(t *testing.T) {
 	for name, c := range map[string]struct {
 		mib            int64
 		last, holdDown time.Duration
-		mixed          bool
 		want           string
 	}{
 		"small":              {mib: 256},
@@ -23,13 +22,12 @@ func TestCheckWasSilentAboutANodeTooLargeForHoldDown(t *testing.T) {
 		"patient members":    {mib: 2048, holdDown: 10 * time.Second},
 		"very patient":       {mib: 12288, holdDown: time.Minute},
 		"beyond any":         {mib: 32768, holdDown: time.Minute, want: "the longest hold-down"},
-		"earlier releases":   {mib: 12288, holdDown: time.Minute, mixed: true, want: "10s of silence"},
 		"known to be fast":   {mib: 12288, last: 2 * time.Second},
 		"known to be slow":   {mib: 512, last: 5 * time.Second, want: "about 5s"},
 		"a slow start, once": {mib: 1, last: 5 * time.Second},
 	} {
 		found := engine.Attachment{Entries: c.mib << 10, Bytes: c.mib << 20}
-		got := pauseWarning(expectedPause(found.Entries, found.Bytes, found, c.last), c.holdDown, false, !c.mixed)
+		got := pauseWarning(expectedPause(found.Entries, found.Bytes, found, c.last), c.holdDown, false)
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -17,10 +17,10 @@ func TestPeerHandshakeRefusals(t *testing.T) {
 		args []string
 		want string
 	}{
-		{"protocol", []string{"2", "test", id, nonce}, "RCMISMATCH"},
-		{"cluster", []string{"1", "prod", id, nonce}, "RCMISMATCH"},
-		{"ID", []string{"1", "test", "xy", nonce}, "ERR"},
-		{"nonce", []string{"1", "test", id, "1234"}, "ERR"},
+		{"protocol", []string{"1", "test", id, nonce}, "RCMISMATCH"},
+		{"cluster", []string{"2", "prod", id, nonce}, "RCMISMATCH"},
+		{"ID", []string{"2", "test", "xy", nonce}, "ERR"},
+		{"nonce", []string{"2", "test", id, "1234"}, "ERR"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := &fakeSession{}
@@ -37,7 +37,7 @@ func TestPeerHandshakeRefusals(t *testing.T) {
 	}
 	t.Run("wrong proof", func(t *testing.T) {
 		s := &fakeSession{}
-		if v := runAs(t, n, s, 2, "RC.HELLO", "1", "test", id, nonce); v.Kind != resp.Array {
+		if v := runAs(t, n, s, 2, "RC.HELLO", "2", "test", id, nonce); v.Kind != resp.Array {
 			t.Fatalf("%q", v.Text())
 		}
 		if v := runAs(t, n, s, 2, "RC.AUTH", hex.EncodeToString(make([]byte, 32))); !strings.HasPrefix(v.Text(), "RCAUTH") || s.peer || !s.closed {

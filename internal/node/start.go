@@ -119,6 +119,9 @@ func (n *Node) join(ctx context.Context) error {
 	onWait := func(why string) { n.contact.waitsFor.Store(&why) }
 	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.askSeeds, Former: n.former.join,
 		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log, OnWait: onWait}.Run(ctx)
+	if (err == nil) && !joined {
+		err = n.former.mayStartAlone()
+	}
 	if err != nil {
 		return fmt.Errorf("cannot join cluster %q: %w", n.o.ClusterName, err)
 	}

@@ -33,7 +33,7 @@ func (g *group) moveToSecond(slots int) {
 }
 
 func TestLateAgreementOpensNothingUntilItIsConfirmed(t *testing.T) {
-	for _, long := range []bool{false, true} { // members of an earlier release, and of this one
+	for _, long := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGroup(t, 3)
 			defer g.close()

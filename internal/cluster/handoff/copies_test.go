@@ -58,10 +58,24 @@ func release(b *Barrier, asker Peer, last bool) {
 	b.Release(Request{From: asker, Ranges: []Range{{First: 0, Last: 0}}, Last: last})
 }
 
+// agreementOf returns that of a member which has served some slots, and cannot list what has changed in them.
+func agreementOf(b *Barrier, member topology.NodeID, served []Range) Answer {
+	branch := reconcile.Unknown(Peer{member, 1}.Process(), b.millis())
+	branch.Live = true
+	branch.Entries = 1 << 32
+
+	inventory := new(reconcile.Inventory)
+	for slot := range SlotsOf(served) {
+		inventory.Parts = append(inventory.Parts, reconcile.Part{Slot: slot, Branch: branch})
+	}
+
+	return Answer{Agreed: true, Inventory: inventory}
+}
+
 // agreeAll gives node 0 the agreement of everybody that it asks.
 func agreeAll(b *Barrier, served []Range) {
 	for _, p := range b.pending {
-		b.Answered(p.Ask, Answer{Agreed: true, Served: served})
+		b.Answered(p.Ask, agreementOf(b, p.To, served))
 	}
 }
 
@@ -85,7 +99,7 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{0}))
 			for _, p := range b.pending {
 				if p.To == nodeID(1) {
-					b.Answered(p.Ask, Answer{Agreed: true, Served: all})
+					b.Answered(p.Ask, agreementOf(b, p.To, all))
 				}
 			}
 			b.Adopt(targets([]int{0, 2}, []int{0}))
@@ -95,7 +109,9 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{0}))
 			for _, p := range b.pending {
 				if p.To == nodeID(1) {
-					b.Answered(p.Ask, Answer{Agreed: true, Exports: []ExportedSlots{{p.Ask.ID, all}}}) // of the question before
+					a := agreementOf(b, p.To, all)
+					a.Exports = []ExportedSlots{{p.Ask.ID, all}} // of the question before
+					b.Answered(p.Ask, a)
 				}
 			}
 			b.Adopt(targets([]int{0, 2}, []int{0}))

@@ -105,36 +105,6 @@ func TestSlotMovesOnBeforeItsKeys(t *testing.T) {
 	}
 }
 
-// TestLegacyAskerHearsOnlyOfUsedSlots: it drops what it has of every slot that is named.
-func TestLegacyAskerHearsOnlyOfUsedSlots(t *testing.T) {
-	w := newWorld(2, 3)
-	w.adopt(0, targets([]int{0}, []int{0, 0, 0}))
-	w.write(0, 1, true)
-	w.adopt(0, targets([]int{0, 1}, []int{1, 1, 1}))
-	v, _ := w.barriers[0].Release(Request{From: Peer{nodeID(1), 1}, Ranges: []Range{{First: 0, Last: 2}}, Last: true, Legacy: true})
-	if FormatRanges(v.Served) != "1" || v.Inventory != nil || w.barriers[0].Counts().Exported != 0 {
-		t.Errorf("%+v", v)
-	}
-}
-
-// TestOldExport: a legacy member names what it exported before this node last served the slot.
-func TestOldExport(t *testing.T) {
-	w := newWorld(3, 1)
-	b := w.barriers[1]
-	ask := b.Adopt(targets([]int{0, 1}, []int{1}))[0]
-	exported := Answer{Agreed: true, Exports: []ExportedSlots{{ask.ID, slot0}}}
-	b.Answered(ask, exported)
-	if !w.slots[1].cells[0].open {
-		t.Fatal("the export is not taken")
-	}
-	b.Adopt(targets([]int{0, 1, 2}, []int{2}))
-	b.Release(Request{From: Peer{nodeID(2), 1}, Ranges: slot0, Last: true, Ask: 1, Pull: slot0})
-	b.Answered(b.Adopt(targets([]int{0, 1}, []int{1}))[0], exported)
-	if c := w.slots[1].cells[0]; !w.slots[1].on[0] || c.open {
-		t.Fatalf("%+v", c)
-	}
-}
-
 func TestWordOfAnEarlierImportEndsNoLaterExport(t *testing.T) {
 	_, b, _ := giver()
 	request := askOf(5)

@@ -356,7 +356,9 @@ func TestOnlyCopiesInSyncStay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, s, _ := copied(t)
 			ask := b.Adopt(targets([]int{0, 1, 2}, []int{0}))[0]
-			a := Answer{Agreed: true, Served: slot0, Exports: []ExportedSlots{{ask.ID, slot0}}, InSync: InSync{Slots: slot0}}
+			a := agreementOf(b, nodeID(1), slot0)
+			a.Exports = []ExportedSlots{{ask.ID, slot0}}
+			a.InSync = InSync{Slots: slot0}
 			spoil(b, &a)
 			b.Answered(b.pending[nodeID(1)].Ask, a)
 			agreeAll(b, nil)

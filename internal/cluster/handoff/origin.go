@@ -15,7 +15,7 @@ import (
 type Origin struct {
 	Giver  Peer // may have a reserve; zero: nobody
 	Backup Peer // has a backup of the giver's entries; zero: nobody
-	// Told says that the giver has said that it has a reserve. Earlier releases do not say so.
+	// Told says that the giver has said that it has a reserve.
 	Told bool
 	// Latest are the giver's changes that seem no older than the takeover. They must not pass for this node's.
 	Latest []engine.Change

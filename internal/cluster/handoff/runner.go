@@ -51,7 +51,7 @@ type RunnerOptions struct {
 	// HoldsCopies tells whether this node is to keep the copies of a slot, for an owner that claims
 	// reserves; nil: never. It must not block.
 	HoldsCopies func(owner Peer, slot uint16) bool
-	// Steady tells whether there are replicas, and a process has feature.SteadyCopies; nil: never. It must not block.
+	// Steady tells whether there are replicas, and a process is a living member; nil: never. It must not block.
 	Steady func(Peer) bool
 	// Moves may be nil without HoldsCopies and Steady.
 	Moves Moves

@@ -14,30 +14,25 @@ func TestFirstWritesAfterAHandoverWereUndoneByARestart(t *testing.T) {
 		return now
 	}
 
-	for _, earlierRelease := range []bool{false, true} {
-		store := newBitSlots(2)
-		giver := NewBarrier(Peer{nodeID(0), 1}, store, 2, ticking)
-		giver.Adopt(targets([]int{0}, []int{0, 0}))
-		store.cell(0).write(1, giver.millis(), false)
-		store.cell(1).write(1, giver.millis(), false)
-		giver.Adopt(targets([]int{0, 1}, []int{1, 1}))
+	store := newBitSlots(2)
+	giver := NewBarrier(Peer{nodeID(0), 1}, store, 2, ticking)
+	giver.Adopt(targets([]int{0}, []int{0, 0}))
+	store.cell(0).write(1, giver.millis(), false)
+	store.cell(1).write(1, giver.millis(), false)
+	giver.Adopt(targets([]int{0, 1}, []int{1, 1}))
 
-		both := []Range{{First: 0, Last: 1}}
-		sent := giver.millis()
-		answer, _ := giver.Release(Request{From: Peer{nodeID(1), 1}, Ask: 1, Ranges: both, Pull: both, Last: true})
-		received := giver.millis()
+	both := []Range{{First: 0, Last: 1}}
+	sent := giver.millis()
+	answer, _ := giver.Release(Request{From: Peer{nodeID(1), 1}, Ask: 1, Ranges: both, Pull: both, Last: true})
+	received := giver.millis()
 
-		report := answer.Inventory
-		if last := report.Parts[1].Handovers[0].At; last > report.Now {
-			t.Errorf("a taker of an earlier release dates the handover %d ms too late", last-report.Now)
-		}
-		if earlierRelease { // it reads its clock before it gives anything up
-			report.Now = sent
-		}
+	report := answer.Inventory
+	if last := report.Parts[1].Handovers[0].At; last > report.Now {
+		t.Errorf("the giver dates the handover %d ms too late", last-report.Now)
+	}
 
-		report.Localize(sent, received)
-		if last := report.Parts[1].Handovers[0].At; last > received {
-			t.Errorf("the taker's changes of %d ms do not count", last-received)
-		}
+	report.Localize(sent, received)
+	if last := report.Parts[1].Handovers[0].At; last > received {
+		t.Errorf("the taker's changes of %d ms do not count", last-received)
 	}
 }

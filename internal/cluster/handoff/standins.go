@@ -26,7 +26,7 @@ func (b *Barrier) servedFor(owner topology.NodeID) []Range {
 	return b.lost.And(b.cur.owned(b.cur.index(owner))).Ranges()
 }
 
-// noteStandIn takes Answer.Serves. An earlier release names no slots, so requests for them are forwarded.
+// noteStandIn takes Answer.Serves.
 func (b *Barrier) noteStandIn(a *Ask, answer *Answer) {
 	if !a.Which || (!answer.Ready && !answer.Agreed) {
 		return

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -119,11 +118,10 @@ type peer struct {
 
 	patient atomic.Int32 // its dials that wait for a late answer; they count themselves, and the detector never looks
 
-	degraded bool          // by its own report
-	level    feature.Level // see Peer
-	empty    bool          // likewise
-	failing  bool          // requests to it fail, whatever its heartbeats say
-	troubles []time.Time   // such failures, at most troubleLimit, within timing.Spell
+	degraded bool        // by its own report
+	empty    bool        // likewise
+	failing  bool        // requests to it fail, whatever its heartbeats say
+	troubles []time.Time // such failures, at most troubleLimit, within timing.Spell
 }
 
 func newDetector(self topology.Member, hold time.Duration, seeds bool, seed uint64, now time.Time) *detector {

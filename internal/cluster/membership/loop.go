@@ -12,7 +12,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -58,9 +57,8 @@ type event struct {
 	rtt       time.Duration
 	congested bool // of evDial: see Options.Congested
 
-	degraded bool          // of joins and updates
-	level    feature.Level // the same
-	empty    bool          // the same
+	degraded bool // of joins and updates
+	empty    bool // the same
 }
 
 type actionKind uint8
@@ -177,7 +175,7 @@ func (d *delegate) news(kind eventKind, n *memberlist.Node) {
 	if err != nil {
 		return // NotifyAlive has refused it, so it was never a member
 	}
-	d.in.put(event{kind: kind, name: n.Name, member: m.Member, degraded: metaDegraded(n.Meta), level: m.level, empty: m.empty})
+	d.in.put(event{kind: kind, name: n.Name, member: m.Member, degraded: metaDegraded(n.Meta), empty: m.empty})
 }
 
 // run owns the detector: it feeds events with their time and carries out the actions. While it knows

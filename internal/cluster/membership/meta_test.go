@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -37,11 +36,10 @@ func TestMetaRoundTrip(t *testing.T) {
 		if len(b) > MaxMeta {
 			t.Fatalf("%d bytes, limit %d", len(b), MaxMeta)
 		}
-		level := feature.Level(rapid.Uint16().Draw(t, "level"))
 		m.Term = rapid.Uint32().Draw(t, "term")
-		b = appendTerm(level.AppendGossip(b), &m)
+		b = appendTerm(b, &m)
 		got, err := decodeMeta(nodeName(m.ID, m.Boot), m.Gossip, append(b, "later fields"...))
-		if err != nil || got != (entry{Member: m, level: level}) {
+		if err != nil || got != (entry{Member: m}) {
 			t.Fatalf("got  %+v, %v\nwant %+v", got, err, m)
 		}
 	})
@@ -98,27 +96,15 @@ func TestMetaLimits(t *testing.T) {
 	}
 }
 
-// A version that does not know the old weight takes the new one at once: what it reads
-// is what would be there without an old one. From such a version comes an entry without.
-func TestMetaOfFormerVersions(t *testing.T) {
-	m := topology.Member{ID: topology.NodeID{1}, State: topology.Active, Weight: 2, OldWeight: 0.5, Progress: 0.25, Host: "cache-0", Zone: "eu", Port: 7001, Sequence: 300}
-	name := nodeName(m.ID, 77)
-	long := appendMeta(nil, &m, "10.0.0.1")
-	m.OldWeight = m.Weight
-	short := appendMeta(nil, &m, "10.0.0.1")
-	if long[1] != short[1]|flagOldWeight || long[0] != short[0] || string(long[2:len(short)]) != string(short[2:]) || len(long) != len(short)+4 {
-		t.Fatalf("%x\nis read as another member than\n%x", long, short)
-	}
-	for _, tc := range []struct {
-		b    []byte
-		want float64
-	}{{long, 0.5}, {short, 2}} {
-		if got, err := decodeMeta(name, "10.0.0.1:17001", tc.b); err != nil || got.OldWeight != tc.want || got.Weighing() != (tc.want == 0.5) {
-			t.Errorf("%+v, %v", got, err)
+func TestMetaOfAnotherVersionOrCutShortIsRefused(t *testing.T) {
+	m := topology.Member{ID: topology.NodeID{1}, State: topology.Active, Weight: 2, OldWeight: 0.5, Progress: 0.25, Host: "cache-0", Port: 7001}
+	whole := appendMeta(nil, &m, "10.0.0.1")
+	ofLastRelease := append([]byte{1<<4 | byte(m.State)}, whole[1:]...)
+
+	for name, b := range map[string][]byte{"of 0.3.0": ofLastRelease, "with an old weight of three bytes": whole[:len(whole)-1]} {
+		if _, err := decodeMeta(nodeName(m.ID, 77), "10.0.0.1:17001", b); !errors.Is(err, errs.ErrProtocol) {
+			t.Errorf("metadata %s: got %v, want them refused", name, err)
 		}
-	}
-	if _, err := decodeMeta(name, "10.0.0.1:17001", long[:len(long)-1]); err == nil {
-		t.Error("an old weight of three bytes is read")
 	}
 }
 
@@ -135,9 +121,9 @@ func FuzzMeta(f *testing.F) {
 	empty := appendMeta(nil, &m, "10.0.0.1")
 	empty[1] |= flagEmpty
 	f.Add(name, empty)
-	f.Add(name, []byte{0x12, 0x0B, 0x01, 0x1b, 0x59, 0xff, 'x'})
+	f.Add(name, []byte{0x22, 0x0B, 0x01, 0x1b, 0x59, 0xff, 'x'})
 	f.Add(name[:40], []byte{})
-	f.Add(strings.Repeat("-", nameLength), []byte{0x10})
+	f.Add(strings.Repeat("-", nameLength), []byte{0x20})
 	f.Fuzz(func(t *testing.T, name string, b []byte) {
 		m, err := decodeMeta(name, "10.0.0.1:17001", b)
 		if err != nil {
@@ -147,7 +133,7 @@ func FuzzMeta(f *testing.F) {
 			t.Fatalf("decoded an entry that no View accepts: %v", err)
 		}
 
-		encoded := m.level.AppendGossip(appendMeta(nil, &m.Member, "10.0.0.1"))
+		encoded := appendTerm(appendMeta(nil, &m.Member, "10.0.0.1"), &m.Member)
 		if m.empty {
 			encoded[1] |= flagEmpty
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -71,7 +70,7 @@ func (p *detector) alive(now time.Time, ev event) {
 			p.act(action{kind: actRefused, name: ev.name, member: ev.member})
 			return
 		}
-		q = &peer{name: ev.name, member: ev.member, level: ev.level, empty: ev.empty, lastSeen: now}
+		q = &peer{name: ev.name, member: ev.member, empty: ev.empty, lastSeen: now}
 		p.add(now, q)
 		if p.sharesID(q) {
 			p.dialIncarnation(now, q)
@@ -206,16 +205,16 @@ func (p *detector) snapshot(now time.Time) Snapshot {
 	for _, q := range p.order {
 		if p.isMember(q) {
 			s.Members = append(s.Members, Peer{Member: q.member, Health: q.health(), RTT: q.rtt, DialRTT: q.dialRTT,
-				Degraded: q.degraded, Failing: q.failing, Level: q.level, Empty: q.empty})
+				Degraded: q.degraded, Failing: q.failing, Empty: q.empty})
 		} else if p.current[q.member.ID] == q && now.Sub(q.deadAt) < DeadListed {
 			dead = append(dead, q)
 		}
 	}
 	slices.SortStableFunc(dead, func(a, b *peer) int { return b.deadAt.Compare(a.deadAt) })
 	for _, q := range dead[:min(len(dead), MaxDeadListed)] {
-		s.insert(Peer{Member: q.member, Health: Dead, Refused: q.diedRefusing, Level: q.level})
+		s.insert(Peer{Member: q.member, Health: Dead, Refused: q.diedRefusing})
 	}
-	s.insert(Peer{Member: p.self, Degraded: p.degraded, Level: feature.Current})
+	s.insert(Peer{Member: p.self, Degraded: p.degraded})
 	return s
 }
 

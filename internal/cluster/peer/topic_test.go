@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +28,6 @@ type pair struct {
 	asker, answerer *Members
 	to              topology.Member
 	sent            []string
-	legacy          bool  // the answerer does not know AS
 	fault           error // of the connection
 }
 
@@ -52,25 +50,11 @@ func (p *pair) send(_ context.Context, _ Route, _ *topology.Member, command []by
 	}
 	p.sent = append(p.sent, strings.Join(words, " "))
 
-	if p.legacy && words[1] == "AS" {
-		args = args[:2]
-	}
 	var w resp.Writer
 	p.answerer.Serve(args, &w, true)
 	reply, _, _ := new(resp.ReplyParser).Next(w.Buf, nil)
 
 	return reply, p.fault
-}
-
-func TestAnOrderIsRepeatedWithoutItsAuthorForAnEarlierRelease(t *testing.T) {
-	p := newPair(t.Context())
-	p.legacy = true
-
-	got, err := echoTopic.Ask(p.asker, &p.to, order{"ann", -7, 3, "page:", true, []string{"x", "y"}})
-	want := []string{"RC.RING AS ann ECHO -7 3 page: true x y", "RC.RING ECHO -7 3 page: true x y"}
-	if err != nil || got != "{ -7 3 page: true [x y]}" || !slices.Equal(p.sent, want) {
-		t.Errorf("got %q, %v after sending %q", got, err, p.sent)
-	}
 }
 
 func TestQuestionsArriveAsTheyWereAsked(t *testing.T) {

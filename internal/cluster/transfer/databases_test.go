@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -55,23 +54,6 @@ func TestEntriesKeepTypeAndDatabase(t *testing.T) {
 		pass(time.Second)
 		p.wantTaken(mixed)
 	})
-}
-
-func TestEarlierReleaseIsGivenOnlyStringsOfDatabaseZero(t *testing.T) {
-	for _, lend := range []bool{false, true} {
-		within(t, func(t *testing.T, p *pair) {
-			p.noTypes = true
-			p.fillMixed()
-			p.lend = lend
-			p.begin()
-			p.taker.SetPaused(false)
-			pass(time.Second)
-			p.wantTaken(map[string]engine.Type{"k": engine.TypeString})
-			if lost := p.giver.Figures().Dropped[handoff.NotHandedOver]; lost != uint64(len(mixed)-1) {
-				t.Errorf("%d entries are counted as lost", lost)
-			}
-		})
-	}
 }
 
 func TestFlushedDatabaseComesBackByAnImport(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -72,24 +71,19 @@ func TestColdKeysCameBeforeTheHotKeysOfOtherSlots(t *testing.T) {
 }
 
 func TestAnIdleMoveKeptToTheFloor(t *testing.T) {
-	for _, paced := range []bool{true, false} {
-		within(t, func(t *testing.T, p *pair) {
-			if !paced {
-				p.level = feature.Collections
-			}
-			for i := range FloorRate {
-				p.set(fmt.Sprint("k", i), "v", 0)
-			}
+	within(t, func(t *testing.T, p *pair) {
+		for i := range FloorRate {
+			p.set(fmt.Sprint("k", i), "v", 0)
+		}
 
-			p.begin()
-			p.taker.SetPaused(false)
-			pass(time.Second / 10)
+		p.begin()
+		p.taker.SetPaused(false)
+		pass(time.Second / 10)
 
-			if n := p.taker.Keys(p.slot); n != FloorRate {
-				t.Errorf("RC.BATCH %v: %d keys have come", paced, n)
-			}
-		})
-	}
+		if n := p.taker.Keys(p.slot); n != FloorRate {
+			t.Errorf("%d keys have come", n)
+		}
+	})
 }
 
 // The giver waits for the slot itself, and has an entry that it cannot send.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 const (
@@ -59,19 +58,16 @@ func TestLentEntriesWereSentOnlyToBeRefused(t *testing.T) {
 	const full, all = 6000, lentHot + lentCold
 
 	for name, c := range map[string]struct {
-		own   int
-		level feature.Level
-		in    handoff.Import
-		sent  int
+		own  int
+		in   handoff.Import
+		sent int
 	}{
-		"a full taker":              {full, feature.LeanLoans, handoff.Import{}, lentHot},
-		"a taker with room":         {100, feature.LeanLoans, handoff.Import{}, all},
-		"an earlier giver":          {full, feature.Outages, handoff.Import{}, all},
-		"entries that replace some": {full, feature.LeanLoans, handoff.Import{Replace: true}, all},
+		"a full taker":              {full, handoff.Import{}, lentHot},
+		"a taker with room":         {100, handoff.Import{}, all},
+		"entries that replace some": {full, handoff.Import{Replace: true}, all},
 	} {
 		within(t, func(t *testing.T, p *pair) {
 			var refused []handoff.Range
-			p.level = c.level
 			p.giver.o.OnImported = func(_ handoff.Export, _, noRoom []handoff.Range) { refused = noRoom }
 
 			sent, hot := p.lendHotAndCold(c.own, c.in)

@@ -4,14 +4,12 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 func TestOfferedExportChangesHandsAtTheFirstQuestion(t *testing.T) {
 	for _, ended := range []bool{false, true} {
 		within(t, func(t *testing.T, p *pair) {
 			first := export(peer(7, 1), 3)
-			p.giver.o.Level = func(handoff.Peer) feature.Level { return feature.OfferedExports }
 			p.set("k", "v", 0)
 			p.giver.SetServing(p.slot, false)
 			p.giver.Retain(p.slot, first)
@@ -39,7 +37,6 @@ func TestOfferedExportChangesHandsAtTheFirstQuestion(t *testing.T) {
 
 func TestOfferOutlastsLaterAgreements(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
-		p.giver.o.Level = func(handoff.Peer) feature.Level { return feature.OfferedExports }
 		p.set("k", "v", 0)
 		p.giver.SetServing(p.slot, false)
 		p.giver.Retain(p.slot, export(peer(7, 1), 3))

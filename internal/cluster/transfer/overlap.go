@@ -22,9 +22,8 @@ import (
 //	    for each slot a string with the heat of the named keys
 //
 // Fingerprints are sorted, and heats are uvarints. RC.BATCH then leaves the named entries out.
-// If the call is lost, they travel in vain. A giver without feature.Overlaps is told by RC.HAVE.
-// In place of the 0, a full taker of 31a23990 may ask for marked entries only. It is sent all, and refuses the others.
-// With a 2 there, the list has sums, and the reply is empty: sums.go.
+// If the call is lost, they travel in vain.
+// With a 2 in place of the 0, the list has sums, and the reply is empty: sums.go.
 
 const (
 	// A key is lost if another of its slot is named with its fingerprint. With the engine's four bytes, that

@@ -6,14 +6,12 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // moveOnto gives the taker some of the giver's keys, and runs the whole move. It returns how many keys were sent.
 func (p *pair) moveOnto(has []string) int {
-	p.level = max(p.level, feature.Overlaps)
 	p.taker.SetServing(p.slot, true)
 	for _, key := range has {
 		if err := p.taker.eng.Set(p.slot, []byte(key), []byte("v"), 0); err != nil {

@@ -16,7 +16,7 @@ import (
 
 var errSuccessor = errors.New("the previous owner has restarted")
 
-// refusedBy comes before the boot in a refusal. Earlier releases do not send it, and do not read it.
+// refusedBy comes before the boot in a refusal.
 const refusedBy = " boot "
 
 // refuse answers a question about a slot that is not exported to the asker.
@@ -26,8 +26,8 @@ func (t *Transfer) refuse(w *resp.Writer, slot uint64) {
 
 // errorOfRefusal returns what the text of a refusal means for a question to a process.
 func errorOfRefusal(text string, asked handoff.Peer) error {
-	_, boot, named := strings.Cut(text, refusedBy)
-	if named && (boot != strconv.FormatUint(asked.Boot, 10)) {
+	_, boot, _ := strings.Cut(text, refusedBy)
+	if boot != strconv.FormatUint(asked.Boot, 10) {
 		return errSuccessor
 	}
 

@@ -3,22 +3,18 @@ package transfer
 import (
 	"fmt"
 	"testing"
-
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 func TestLargeSlotSendsLittleMoreThanItsTakerLacks(t *testing.T) {
 	const all = 2 * maxHave
 
 	for name, c := range map[string]struct {
-		level       feature.Level
 		lend        bool
 		lacks, most int
 	}{
-		"a complete replica":            {feature.Current, true, 0, 0},
-		"some keys lag":                 {feature.Current, true, 2000, 4000},
-		"they are given, and not lent":  {feature.Current, false, 2000, 4000},
-		"a giver of the release before": {feature.KeySums - 1, true, 2000, all - maxHave},
+		"a complete replica":           {true, 0, 0},
+		"some keys lag":                {true, 2000, 4000},
+		"they are given, and not lent": {false, 2000, 4000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			within(t, func(t *testing.T, p *pair) {
@@ -27,7 +23,6 @@ func TestLargeSlotSendsLittleMoreThanItsTakerLacks(t *testing.T) {
 					keys = append(keys, fmt.Sprint("k", i))
 					p.set(keys[i], "v", 0)
 				}
-				p.level = c.level
 				p.lend = c.lend
 
 				sent := p.moveOnto(keys[c.lacks:])

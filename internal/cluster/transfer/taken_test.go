@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 // A backup is named by a hash of its giver, which as an Ask would be later than any export.
@@ -24,7 +23,6 @@ func TestWordAboutABackupNamesTheAskThatOfferedIt(t *testing.T) {
 	} {
 		within(t, func(t *testing.T, p *pair) {
 			asks := make(chan uint64, 8)
-			p.level = feature.DatedTaken
 			p.giver.o.OnImported = func(by handoff.Export, _, _ []handoff.Range) { asks <- by.Ask }
 
 			end(p, export(p.from.Peer, vanished.Peer.Process()))
@@ -54,7 +52,6 @@ func TestDeferredDeclineWaitsForTheEndOfTheImport(t *testing.T) {
 			return told
 		}
 
-		p.level = feature.DatedTaken
 		p.giver.o.OnImported = func(by handoff.Export, _, _ []handoff.Range) { asks <- by.Ask }
 		p.set("k", "v", 0)
 		p.taker.paused.Store(true)

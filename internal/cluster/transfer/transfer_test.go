@@ -17,7 +17,6 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -27,8 +26,6 @@ import (
 // pair is a giver, with a slot that is exported to a taker, which serves it and has a
 // window. Calls take as long as delay and batches say, half of it for the answer.
 type pair struct {
-	level feature.Level // of the giver
-
 	tb            testing.TB
 	giver, taker  *Transfer
 	slot          uint16
@@ -39,8 +36,6 @@ type pair struct {
 	told          []handoff.Range
 	fail          error // of every call
 	lend          bool  // begin lends the entries
-	noHeat        bool  // the giver is of a release without RC.HEAT
-	noTypes       bool  // the two do without RC.TYPED, as if one were of such a release
 }
 
 func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
@@ -66,16 +61,10 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 
 // newPair makes a pair that has not begun: fill the giver, then begin.
 func newPair(tb testing.TB) *pair {
-	p := &pair{tb: tb, level: feature.PacedMoves, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
+	p := &pair{tb: tb, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
 		from: export(peer(0, 1), 5), to: export(peer(1, 1), 5)}
 	p.giver = New(Options{Engine: newEngine(tb, engine.Options{Seed: 1}), Boot: 1, OnImported: p.imported})
 	p.taker = New(Options{Engine: newEngine(tb, engine.Options{Seed: 2}), Boot: 1, Send: p.send})
-	p.taker.o.Level = func(handoff.Peer) feature.Level {
-		if p.noHeat || p.noTypes {
-			return feature.Strings
-		}
-		return p.level
-	}
 	p.taker.SetPaused(true)
 	p.giver.SetServing(p.slot, true)
 	return p
@@ -137,18 +126,12 @@ func (p *pair) wait(ctx context.Context, of *time.Duration) error {
 	}
 }
 
-// send carries a command to the giver, which forgets the keys of RC.TAKE as a legacy source does.
+// send carries a command to the giver, which then forgets the keys of RC.TAKE, as if a batch had taken them.
 func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]byte, space *resp.Space) (resp.Value, error) {
-	calls, delay, bare := &p.manies, &p.batch, args
-	if prefix := string(args[0]); prefix == "RC.HEAT" || prefix == "RC.TYPED" {
-		if p.noHeat || p.noTypes && prefix == "RC.TYPED" {
-			return resp.Value{Kind: resp.Error, Str: []byte("ERR unknown command '" + prefix + "'")}, nil
-		}
-		bare = args[1:]
-	}
+	calls, delay := &p.manies, &p.batch
 	if urgent {
 		calls, delay = &p.takes, &p.delay
-	} else if name := string(bare[0]); name != "RC.TAKEMANY" && name != "RC.BATCH" {
+	} else if string(args[0]) != "RC.BATCH" {
 		return p.serve(p.to.Peer, args), nil
 	}
 	p.mu.Lock()
@@ -159,7 +142,7 @@ func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]b
 	}
 	v := p.serve(p.to.Peer, args)
 	if urgent && v.Kind != resp.Error {
-		p.giver.RemoveKeys(p.slot, bare[4:])
+		p.giver.RemoveKeys(p.slot, args[4:])
 	}
 	return space.Clone(v), p.wait(ctx, delay)
 }
@@ -276,7 +259,7 @@ func TestDeclineKeepsTheWindow(t *testing.T) {
 	})
 }
 
-// TestRequestsShareAFlight: a legacy source forgets what it hands over; whoever asks
+// TestRequestsShareAFlight: this source forgets what it hands over; whoever asks
 // second must not take its "none" for the truth.
 func TestRequestsShareAFlight(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
@@ -474,12 +457,14 @@ func TestTransferAll(t *testing.T) {
 
 // TestHottestFirst: what is read often comes before what is not.
 func TestHottestFirst(t *testing.T) {
+	const hot = 16
+
 	within(t, func(t *testing.T, p *pair) {
 		for i := range 200 {
 			p.set(fmt.Sprint("k", i), "v", 0)
 		}
 		for range 5 {
-			for i := range hotEach {
+			for i := range hot {
 				if _, _, err := p.giver.eng.Get(p.slot, fmt.Append(nil, "k", i*7), nil); err != nil {
 					t.Fatal(err)
 				}
@@ -489,12 +474,12 @@ func TestHottestFirst(t *testing.T) {
 		p.taker.SetRate(1, 0) // a second for a key: only the first batch
 		p.taker.SetPaused(false)
 		pass(10 * time.Millisecond)
-		for i := range hotEach {
+		for i := range hot {
 			if _, _, err := p.taker.eng.Get(p.slot, fmt.Append(nil, "k", i*7), nil); err != nil {
 				t.Errorf("k%d is not among the first %d that came", i*7, p.taker.Keys(p.slot))
 			}
 		}
-		if n := p.taker.Keys(p.slot); n != hotEach {
+		if n := p.taker.Keys(p.slot); n != hot {
 			t.Errorf("%d keys came", n)
 		}
 	})

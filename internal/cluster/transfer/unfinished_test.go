@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 func TestAnImportIsRememberedUntilItHasBroughtAllEntries(t *testing.T) {
@@ -25,21 +24,19 @@ func TestAnImportIsRememberedUntilItHasBroughtAllEntries(t *testing.T) {
 
 	for _, tc := range []struct {
 		name       string
-		level      feature.Level
 		then       func(p *pair)
 		open, want bool
 	}{
-		{"it is under way", feature.Current, func(*pair) {}, true, true},
-		{"its source is of an earlier release", feature.UnfetchedCopies - 1, func(*pair) {}, true, false},
-		{"it has ended", feature.Current, run, false, false},
-		{"its source is taken for dead", feature.Current, sourceDies, false, true},
-		{"its source refuses", feature.Current, func(p *pair) {
+		{"it is under way", func(*pair) {}, true, true},
+		{"it has ended", run, false, false},
+		{"its source is taken for dead", sourceDies, false, true},
+		{"its source refuses", func(p *pair) {
 			p.giver.Export(p.slot, handoff.Export{})
 			run(p)
 		}, false, true},
-		{"the slot is merged again", feature.Current, afterDeath(func(p *pair) { p.taker.NoteOrigin(p.slot, handoff.Origin{}) }), false, false},
-		{"the slot is dropped", feature.Current, afterDeath(func(p *pair) { p.taker.DropSlot(p.slot, handoff.Redundant) }), false, false},
-		{"keys are removed without a change", feature.Current, afterDeath(func(p *pair) {
+		{"the slot is merged again", afterDeath(func(p *pair) { p.taker.NoteOrigin(p.slot, handoff.Origin{}) }), false, false},
+		{"the slot is dropped", afterDeath(func(p *pair) { p.taker.DropSlot(p.slot, handoff.Redundant) }), false, false},
+		{"keys are removed without a change", afterDeath(func(p *pair) {
 			p.taker.Remove(p.slot, reconcile.Filter{Changed: map[uint32]bool{7: true}}, handoff.Redundant)
 		}), false, false},
 	} {
@@ -47,7 +44,6 @@ func TestAnImportIsRememberedUntilItHasBroughtAllEntries(t *testing.T) {
 			p := newPair(t)
 			defer p.close()
 
-			p.level = tc.level
 			p.taker.o.Replicated = true
 			p.set("key", "value", 0)
 			p.begin()
@@ -69,7 +65,6 @@ func TestAnImportThatEndsAtOnceIsRememberedWithTheChangesOfThatMillisecond(t *te
 		p := newPair(t)
 		defer p.close()
 
-		p.level = feature.Current
 		p.taker.o.Replicated = true
 		p.set("key", "value", 0)
 		p.begin()

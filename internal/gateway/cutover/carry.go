@@ -18,7 +18,7 @@ import (
 // This file brings keys to the side on which commands are about to change them.
 
 var (
-	errNoLatch  = errors.New("that needs RING LATCH: upgrade the nodes, and allow ring|latch for the proxy's user")
+	errNoLatch  = errors.New("that needs RING LATCH: allow ring|latch for the proxy's user")
 	errTooMuch  = errors.New("the commands that came with it have moved too much at once; repeat it")
 	errNoLimits = errors.New("the cluster has not told its limits; allow ring|window for the proxy's user")
 )

@@ -58,8 +58,8 @@ var warnings = [...]struct {
 	scriptCalls:     {writesNew, "scripts that call %s will fail, because ring-cache lacks that command"},
 	scriptHidesKeys: {writesNew, "scripts that call %s without declaring keys will miss what has not moved; pass the keys as KEYS"},
 	unfitRead:       {readsOnlyNew, "reads will miss keys that cannot leave the old cache (%s)"},
-	noLatch:         {writesNew, "changes to keys that are on the other side will fail; upgrade the nodes, and allow ring|latch for the proxy's user"},
-	lacksDatabase:   {usesBoth, "writes in database %s will fail, because the cluster lacks it; upgrade the nodes, or raise their databases"},
+	noLatch:         {writesNew, "changes to keys that are on the other side will fail; allow ring|latch for the proxy's user"},
+	lacksDatabase:   {usesBoth, "writes in database %s will fail, because the cluster lacks it; raise databases on its nodes"},
 	swaps:           {usesBoth, "SWAPDB will fail, because the two sides cannot swap at one moment"},
 	scriptSelects:   {usesBoth, "scripts that call %s can leave old values on the other side; let the connection select the database"},
 }

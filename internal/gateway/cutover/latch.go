@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -176,9 +176,9 @@ func (r *round) latch(keys []*keyState) {
 	}
 }
 
-// lacksLatches recognises a node of an earlier release, and rules for users that were written for one.
+// lacksLatches recognises a server without RING LATCH, and a user who may not send it.
 func lacksLatches(reply resp.Value) bool {
-	return reply.Kind == resp.Error && (feature.Unknown(reply.Text()) || strings.HasPrefix(reply.Text(), "NOPERM"))
+	return reply.Kind == resp.Error && (replycode.Unknown(reply.Text()) || strings.HasPrefix(reply.Text(), "NOPERM"))
 }
 
 func namesOf(keys []*keyState) [][]byte {

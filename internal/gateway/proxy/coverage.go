@@ -33,7 +33,7 @@ type coverage struct {
 	finished map[msgfeed.Process]time.Time      // these have ended their feeds
 
 	standIn  *feed
-	stoodFor map[string]bool // IDs; true for a member of an earlier release
+	stoodFor map[string]bool // IDs
 
 	changed   bool // a list of members has, since coveredAt
 	coveredAt time.Time
@@ -103,13 +103,13 @@ func (s *subscriber) coverMembers(now time.Time, joined []*feed) {
 			continue
 		}
 
-		if f := s.feeds[m.Addr]; !m.HasFeeds || (f != nil && f.state >= held) {
+		if f := s.feeds[m.Addr]; (f != nil) && (f.state >= held) {
 			c.plain[m.Addr] = true
 		} else {
 			s.feedAt(m.Addr, checkEvery)
 		}
 		if _, failed := c.failed[m.Addr]; failed || c.plain[m.Addr] {
-			uncovered[m.ID] = !m.HasFeeds
+			uncovered[m.ID] = true
 			c.heard[m.Process] = now
 		}
 	}
@@ -211,11 +211,6 @@ func (s *subscriber) standInFor(ids map[string]bool) {
 		return
 	}
 
-	for id, older := range c.stoodFor {
-		if _, still := ids[id]; older && !still { // it does not wait for its last messages to be relayed
-			s.noteGapInAll("a member of an earlier release has left")
-		}
-	}
 	for id := range ids {
 		if _, already := c.stoodFor[id]; !already {
 			s.noteGapInAll("the member " + id + " is heard through another")

@@ -36,7 +36,7 @@ const (
 )
 
 // feed is a connection in subscribe mode. An own feed gets only what is published at its node: see package
-// msgfeed. A plain one is an ordinary subscriber, of Redis or of an earlier release.
+// msgfeed. A plain one is an ordinary subscriber, as of Redis.
 //
 // subscriber.mu guards it, but for reads.
 type feed struct {

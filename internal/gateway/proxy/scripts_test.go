@@ -171,7 +171,7 @@ func TestFetchedScriptRunsWithTheRightsOfItsCall(t *testing.T) {
 	})
 }
 
-// unshared hides that scripts can be shared, and the proxy's user may not ask: to the proxy, these are nodes of an earlier release.
+// unshared hides that scripts can be shared, and the proxy's user may not ask: to the proxy, these are nodes that share none.
 func unshared(o *node.Options) {
 	o.Scripts = struct{ exec.Scripts }{o.Scripts}
 	o.Users = []string{"proxy on >pw ~* &* +@all -info"}

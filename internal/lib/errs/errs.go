@@ -44,6 +44,9 @@ var (
 	// ErrMismatch says that two nodes differ in what every member of a cluster
 	// must share: protocol, cluster name or ring parameters.
 	ErrMismatch = errors.New("cluster mismatch")
+	// ErrOtherRelease says that the protocol is what two nodes differ in, so that no setting
+	// can make them members of one cluster. It always comes together with ErrMismatch.
+	ErrOtherRelease = errors.New("nodes of these two releases form no cluster")
 	// ErrOtherNode says that another node, or another incarnation of the same
 	// node, answers at the address: the wanted one is no longer there.
 	ErrOtherNode = errors.New("another node answers at this address")

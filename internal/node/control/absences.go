@@ -56,7 +56,7 @@ func (s *Service) forgetAll(user, name string) error {
 	knew, silent := forgetTopic.Gather(s.o.Members, forgetOrder{By: peer.Author(user), Name: name})
 	switch {
 	case len(silent) > 0:
-		return fmt.Errorf("%s did not answer, or run an earlier release, and may go on warning; repeat this later", strings.Join(silent, ", "))
+		return fmt.Errorf("%s did not answer, and may go on warning; repeat this later", strings.Join(silent, ", "))
 	case !slices.Contains(knew, true):
 		return fmt.Errorf("no node called %.64s has gone within a day, or several IDs begin so: give its host:port", name)
 	}

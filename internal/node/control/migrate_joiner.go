@@ -12,7 +12,7 @@ import (
 // node. But an order lasts only until a restart, and a record of a shared map lasts for good. So the record only
 // says that there has been an order, and a node to which that is news asks the members what they still obey.
 
-// ratesName names that record among the limits. Earlier releases pass it on and ignore it.
+// ratesName names that record among the limits.
 const ratesName = "migrate-rate"
 
 var ratesTopic = peer.Topic[peer.None, rateLimits]{Name: "RATES"}

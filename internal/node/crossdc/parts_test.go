@@ -192,8 +192,10 @@ func TestTypesAndFlushesOfDatabasesOnTheWire(t *testing.T) {
 	if err := decode(encode(nil, want), got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if zero, one := want.batches[0].toWire(), want.batches[2].toWire(); zero.age != flushed || one.age != 0 {
-		t.Errorf("an earlier release is told to age for %d after a flush of database 0, and for %d after one of database 1", zero.age, one.age)
+
+	ofLastRelease := batch{5, flushed, slices.Clip(flush).with(forOlderTwins())}
+	if read := ofLastRelease.fromWire(); !reflect.DeepEqual(read, want.batches[0]) {
+		t.Errorf("a flush of database 0 from 0.3.0 is read as %+v, want no order to age the slot", read)
 	}
 }
 

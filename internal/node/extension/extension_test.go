@@ -40,20 +40,20 @@ func newBench(t *testing.T, bug faulty.Placement) *bench {
 		Now:          func() int64 { return b.now },
 		Logger:       slog.New(slog.NewTextHandler(&b.log, nil)),
 	})
-	b.place(true, "eu", "eu", "us")
+	b.place("eu", "eu", "us")
 
 	return b
 }
 
 // place makes a View with a member in each of the zones, and asks it for all successors.
-func (b *bench) place(fill bool, zones ...string) {
+func (b *bench) place(zones ...string) {
 	var members []topology.Member
 	for i, zone := range zones {
 		members = append(members, topology.Member{ID: topology.NodeID{byte(i + 1)}, State: topology.Active, Weight: 1, Zone: zone, Host: "h"})
 	}
 
 	var err error
-	b.view, err = b.o.Placer.View(members, nil, fill)
+	b.view, err = b.o.Placer.View(members, nil)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -76,27 +76,24 @@ func TestTheFaultOfAPlacementFollowsTheMembers(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		bug             faulty.Placement
-		fill            bool
 		zones           []string
 		fault           string
 		owned, fallback int
 	}{
-		"no node in the zone":        {faulty.Panics, true, []string{"us", "us"}, diagnose.PlacementPanics, ring.Slots, ring.Slots},
-		"the same beside older ones": {faulty.Panics, false, []string{"us", "us"}, diagnose.PlacementPanics, ring.Slots, ring.Slots},
-		"one node in the zone":       {faulty.Panics, true, []string{"eu", "us"}, diagnose.PlacementPanicsForReplicas, ring.Slots, 0},
-		"one of many":                {faulty.Panics, true, many, diagnose.PlacementPanicsForReplicas, ring.Slots, 0},
-		"slots left":                 {faulty.Leaves, true, []string{"us", "us"}, diagnose.PlacementFilled, ring.Slots, faulty.ZoneSlots},
-		"slots left to older ones":   {faulty.Leaves, false, []string{"us", "us"}, diagnose.PlacementUnowned, ring.Slots - faulty.ZoneSlots, 0},
-		"slots that would be left":   {faulty.Leaves, true, []string{"eu", "us"}, "", ring.Slots, 0},
+		"no node in the zone":      {faulty.Panics, []string{"us", "us"}, diagnose.PlacementPanics, ring.Slots, ring.Slots},
+		"one node in the zone":     {faulty.Panics, []string{"eu", "us"}, diagnose.PlacementPanicsForReplicas, ring.Slots, 0},
+		"one of many":              {faulty.Panics, many, diagnose.PlacementPanicsForReplicas, ring.Slots, 0},
+		"slots left":               {faulty.Leaves, []string{"us", "us"}, diagnose.PlacementFilled, ring.Slots, faulty.ZoneSlots},
+		"slots that would be left": {faulty.Leaves, []string{"eu", "us"}, "", ring.Slots, 0},
 	} {
 		b := newBench(t, c.bug)
 
-		b.place(c.fill, c.zones...)
+		b.place(c.zones...)
 		if fault := b.Faults().Placement; fault != c.fault || b.view.Owned() != c.owned || b.figures().FallbackSlots != c.fallback {
 			t.Errorf("%s: the fault is %q, with %d owned slots and %+v; want %+v", name, fault, b.view.Owned(), b.figures(), c)
 		}
 
-		b.place(true, "eu", "eu", "us")
+		b.place("eu", "eu", "us")
 		if b.Faults() != (diagnose.OwnCode{}) || b.figures().FallbackSlots != 0 {
 			t.Errorf("%s: with the zone back there is still %+v, and %+v", name, b.Faults(), b.figures())
 		}
@@ -106,8 +103,8 @@ func TestTheFaultOfAPlacementFollowsTheMembers(t *testing.T) {
 func TestOnlyTheFirstPanicOfAPlacementIsLoggedWithItsStack(t *testing.T) {
 	b := newBench(t, faulty.Panics)
 
-	b.place(true, "us")
-	b.place(true, "us", "us")
+	b.place("us")
+	b.place("us", "us")
 	if stacks := strings.Count(b.log.String(), "faulty.Placement.PlaceInZones"); stacks != 1 || b.figures().PlacementFaults < 2 {
 		t.Errorf("%d stacks are logged for %d panics, want one for several:\n%s", stacks, b.figures().PlacementFaults, &b.log)
 	}

@@ -46,7 +46,7 @@ type Evidence struct {
 	Gone    []Gone  `json:"gone"` // the oldest first
 
 	OtherDBs []int  `json:"other_dbs"` // in which it has or remembers a key of that name
-	State    string `json:"state"`     // a handoff.State; missing up to release 31a2399
+	State    string `json:"state"`     // a handoff.State
 }
 
 // Loss says that a holder of the slot vanished with its entries.

@@ -31,7 +31,7 @@ var sentences = map[[2]string][2]string{
 	{controlapi.WhyLost, copied}: {"Replicas took the place of {node} {when}. If the key existed then, it had no replica and was lost."},
 	{controlapi.WhyDropped}:      {"The key is among entries that {node} dropped {when}: {dropped}."},
 	{controlapi.WhyUnknown}:      {"The key was never written, or it left before {since}, where the records end.{mostly}"},
-	{controlapi.WhyUnknown, noOwner}: {"No node that answers serves the key's slot. Its owner is down, is taking the slot over, or runs an older release.",
+	{controlapi.WhyUnknown, noOwner}: {"No node that answers serves the key's slot. Its owner is down, or is taking the slot over.",
 		"See `ringcache cluster status`."},
 	{controlapi.WhyUnknown, moving}: {"The key's slot is moving. If the key exists, it is on its way to the new owner.",
 		"Ask again, or use EXISTS, which waits for it."},

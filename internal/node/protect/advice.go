@@ -170,7 +170,7 @@ type figures struct {
 	Prefixes []rates       `json:"prefixes"`
 	Rules    []ruleFigures `json:"rules"`
 
-	Candidates []classCandidate `json:"candidates"` // none up to release 31a23990
+	Candidates []classCandidate `json:"candidates"`
 }
 
 type ruleFigures struct {

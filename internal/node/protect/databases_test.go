@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -64,23 +63,6 @@ func TestAdviceStaysInTheUsersDatabase(t *testing.T) {
 			_, _ = r.Write(resp.AppendCommandStrings(nil, "RING", "PROTECTION", "TRY", rule))
 			if got := r.read(1); strings.Contains(got, "secret") != (user == "") || strings.HasPrefix(got, "ERR") {
 				t.Errorf("%q is told %s", user, got)
-			}
-		}
-	})
-}
-
-func TestNoRuleIsSetThatAMemberWouldIgnore(t *testing.T) {
-	simulate(t, `db3:"old" off`, func(t *testing.T, c cluster) {
-		c.Rumours.SetLevel(c.ID("b"), feature.Databases)
-		c.Add("b", "a")
-		c.Settled(0, 1, 2, 3)
-
-		for order, want := range map[string]string{
-			`PROTECT,SET,db3:"k" off`: "earlier release", `PROTECT,SET,k off`: "OK", `PROTECT,REMOVE,db3:"old"`: "OK",
-			`HOT,PIN,db0:"k"`: "earlier release", `HOT,RULE,LOAD,db0:"k" pin`: "earlier release", `HOT,PIN,db3:"k"`: "OK",
-		} {
-			if got := c.Do("a", strings.Split("RING,"+order, ",")...).Text(); !strings.Contains(got, want) {
-				t.Errorf("%s: %s, want %s", order, got, want)
 			}
 		}
 	})

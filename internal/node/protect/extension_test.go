@@ -1,50 +1,44 @@
 package protect
 
 import (
-	"encoding/json"
-	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/node/rulestore"
 )
 
-func TestLaterOptionsLeaveEarlierReleasesTheRestOfARule(t *testing.T) {
-	inForce := func(records []record) string {
-		var rules []string
+func TestStoredExtensionsHoldUntilTheirRuleChanges(t *testing.T) {
+	const whole = "k* collapse=1s grace=10m yield=on"
+
+	recordOf := func(keys, rule string, stamp uint64) record {
+		return record{Base: rulestore.Base{Keys: keys, Rule: rule, Stamp: stamp, Writer: "a"}}
+	}
+	stored := []record{recordOf("k*", "k* collapse=1s", 5), recordOf("k* + +", "k* collapse=1s grace=10m", 5), recordOf("k* + + +", whole, 5)}
+
+	for name, c := range map[string]struct {
+		change []record
+		want   []string
+		texts  int // records that are not removals
+	}{
+		"as 0.3.0 has stored it": {nil, []string{whole}, 3},
+		"changed":                {recordOf("k*", "k* collapse=2s slow=5s", 6).split(stored), []string{"k* collapse=2s slow=5s"}, 1},
+		"removed":                {recordOf("k*", "", 6).split(stored), nil, 0},
+	} {
+		records := ruleSchema().Merge(stored, c.change)
+
+		var inForce []string
+		texts := 0
 		for _, r := range records {
 			if rule, ok := r.rule(records); ok {
-				rules = append(rules, rule.String())
+				inForce = append(inForce, rule.String())
+			}
+			if r.Rule != "" {
+				texts++
 			}
 		}
-		return fmt.Sprint(rules)
-	}
 
-	const whole = "k* collapse=1s slow=5s overtaken=2s"
-	stored := record{Base: rulestore.Base{Keys: "k*", Rule: whole, Stamp: 5, Writer: "a"}}.split(nil)
-	const rest = `","stamp":5,"writer":"a","user":"","at_ms":0,"loads":0,"duplicates":0}`
-	if got, _ := json.Marshal(stored); string(got) != `[{"keys":"k*","rule":"k* collapse=1s`+rest+`,{"keys":"k* +","rule":"`+whole+rest+"]" {
-		t.Errorf("stored as %s", got)
-	}
-
-	for want, byEarlierRelease := range map[string][]record{
-		"[" + whole + "]":  nil,
-		"[k* collapse=1s]": {{Base: rulestore.Base{Keys: "k*", Rule: "k* collapse=1s", Stamp: 6, Writer: "b"}}},
-		"[]":               {{Base: rulestore.Base{Keys: "k*", Stamp: 6, Writer: "b"}}},
-	} {
-		if got := inForce(ruleSchema().Merge(stored, byEarlierRelease)); got != want {
-			t.Errorf("%s in force, want %s", got, want)
+		if !slices.Equal(inForce, c.want) || (texts != c.texts) {
+			t.Errorf("%s: %q are in force, from %d records; want %q from %d", name, inForce, texts, c.want, c.texts)
 		}
-	}
-}
-
-func TestYieldLeavesTheReleaseBeforeItsGrace(t *testing.T) {
-	const known = "k* collapse=1s grace=10m"
-	stored := record{Base: rulestore.Base{Keys: "k*", Rule: known + " yield=on"}}.split(nil)
-
-	if len(stored) != 3 || stored[1].Keys != "k* + +" || stored[1].Rule != known {
-		t.Errorf("stored as %+v", stored)
-	}
-	if rule, _ := stored[0].rule(stored); !rule.Yield {
-		t.Errorf("read as %s", rule)
 	}
 }

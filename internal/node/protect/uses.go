@@ -114,7 +114,7 @@ func (s *Service) answerUses(args []string) ([]usage, error) {
 type uses struct {
 	shapes map[keypattern.Scope]map[string]*usage // of each database, and of all together
 	user   keypattern.Reader
-	silent []string // members that have not answered, as those of earlier releases
+	silent []string // members that have not answered
 	book   *book
 }
 

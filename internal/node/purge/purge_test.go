@@ -11,7 +11,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/event"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -35,7 +34,7 @@ func lone(t *testing.T, change func(*Options)) (*Service, *engine.Engine) {
 		t.Fatal(err)
 	}
 	o := Options{Purging: func(engine.Prefix) func() { return func() {} },
-		ID: self.ID, Engine: e, View: func() *topology.View { return view }, Features: func() *feature.Cluster { return nil },
+		ID: self.ID, Engine: e, View: func() *topology.View { return view },
 		CopiesCaughtUp: func(context.Context) bool { return true }, NearCaches: func() bool { return false }, Record: func(event.Event) {}}
 	change(&o)
 	s := New(t.Context(), o)
@@ -67,10 +66,6 @@ func TestReplies(t *testing.T) {
 		{line: "DELPREFIX " + strings.Repeat("p", 513), reply: "-ERR the prefix has 513 bytes, limit 512", left: 2000},
 		{line: "DELPREFIX page: JOB", reply: "-ERR syntax error", left: 2000},
 		{line: "DELPREFIX page: JOB -1", reply: "-ERR invalid job", left: 2000},
-		{line: "DELPREFIX page:", reply: "-ERR the member old:1 runs an earlier release", left: 2000,
-			change: func(o *Options) {
-				o.Features = func() *feature.Cluster { return feature.NewCluster(feature.Member{Addr: "old:1"}) }
-			}},
 		{line: "DELPREFIX page:", reply: ":2000", takes: nearLag,
 			change: func(o *Options) { o.NearCaches = func() bool { return true } }},
 		{line: "DELPREFIX page:", reply: "for the replicas of a:1, and is incomplete", left: 2000 - confirmSlots, takes: time.Minute,

@@ -71,8 +71,8 @@ func tryZones(p ring.Placement, zones []string) (placementFault, string) {
 	}
 
 	var first, again ring.Table
-	f := ring.PlaceGuarded(p, nodes, &first, true)
-	ring.PlaceGuarded(p, nodes, &again, true)
+	f := ring.PlaceGuarded(p, nodes, &first)
+	ring.PlaceGuarded(p, nodes, &again)
 
 	switch {
 	case f.Panicked():

@@ -55,8 +55,7 @@ func simulated(ctx context.Context, addrs []string, i int, past int64, call call
 	return s
 }
 
-// fleet connects simulated members in a bubble. One at "old" is of an earlier release, and one at
-// "far" takes 300 ms to answer.
+// fleet connects simulated members in a bubble. One at "far" takes 300 ms to answer.
 type fleet struct {
 	addrs    []string
 	services sync.Map
@@ -74,10 +73,7 @@ func (f *fleet) call(ctx context.Context, addr string, command []byte) (resp.Val
 	if s, ok := f.services.Load(addr); ok {
 		s.(*Service).Serve(words(args), &w, true)
 	} else {
-		w.Error("ERR this node does not know RC.RING HISTORY")
-		if addr != "old" {
-			return resp.Value{}, net.ErrClosed
-		}
+		return resp.Value{}, net.ErrClosed
 	}
 	if strings.HasPrefix(addr, "far") {
 		await.Sleep(ctx, 300*time.Millisecond)
@@ -107,7 +103,7 @@ func (f *fleet) start(t *testing.T, i int, past int64) *Service {
 
 func TestThePastSurvivesTwoRollingRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{addrs: []string{"a", "b", "c", "old"}}
+		f := &fleet{addrs: []string{"a", "b", "c"}}
 		s := f.start(t, 0, h.Hour)
 		f.start(t, 1, 0)
 		f.start(t, 2, 0)
@@ -124,9 +120,9 @@ func TestThePastSurvivesTwoRollingRestarts(t *testing.T) {
 	})
 }
 
-func TestOldAndFarMembersAreNoIncident(t *testing.T) {
+func TestAFarMemberIsNoIncident(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{addrs: []string{"a", "b", "far", "old"}}
+		f := &fleet{addrs: []string{"a", "b", "far"}}
 		s := f.start(t, 0, 20*minute)
 		f.start(t, 1, 20*minute)
 		f.start(t, 2, 20*minute)
@@ -135,7 +131,7 @@ func TestOldAndFarMembersAreNoIncident(t *testing.T) {
 			began := time.Now()
 			p, _ := s.ClusterReport(0)
 			again, _ := s.ClusterReport(0)
-			if p != again || p.TopFinding.Rule != "ok" || p.Members[2].Old || !p.Members[3].Legacy || i > 0 && time.Since(began) > 0 {
+			if p != again || p.TopFinding.Rule != "ok" || p.Members[2].Old || i > 0 && time.Since(began) > 0 {
 				t.Fatalf("round %d, after %v: %+v, %+v", i, time.Since(began), p.TopFinding, p.Members)
 			}
 		}
@@ -219,7 +215,7 @@ func TestRelaysSaveCallsAndBlameNobodyElse(t *testing.T) {
 
 func TestSnapshotsOutliveTheirNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{addrs: []string{"a", "b", "old"}}
+		f := &fleet{addrs: []string{"a", "b"}}
 		s := f.start(t, 0, 0)
 		f.start(t, 1, 0)
 		expect := func(ago string, nodes int) {

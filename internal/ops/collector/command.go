@@ -152,7 +152,7 @@ func (s *Service) readNode(name string, q query) (*reply, error) {
 	case len(named) > 1 || len(found) > 1:
 		return nil, fmt.Errorf("%.64q fits several nodes: give more of the ID", name)
 	case len(found) == 0:
-		return nil, fmt.Errorf("no member has a history of %.64q: give a node ID, the beginning of one, or host:port; earlier releases keep none", name)
+		return nil, fmt.Errorf("no member has a history of %.64q: give a node ID, the beginning of one, or host:port", name)
 	}
 	return found[0], nil
 }

@@ -84,7 +84,7 @@ func serveMembers(t *testing.T) {
 		listeners[i], addrs[i] = l, l.Addr().String()
 	}
 	for i, l := range listeners {
-		s := simulated(t.Context(), addrs, i, 30*minute, func(context.Context, string, []byte) (resp.Value, error) { return resp.Value{}, errLegacy })
+		s := simulated(t.Context(), addrs, i, 30*minute, func(context.Context, string, []byte) (resp.Value, error) { return resp.Value{}, net.ErrClosed })
 		go s.Run()
 		go func() {
 			c, err := l.Accept()

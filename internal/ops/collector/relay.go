@@ -44,8 +44,8 @@ func (g *gatherer) askInGroups(all []*answer) {
 	}
 }
 
-// askThrough asks those directly for whom the relay has no answer, so a relay that fails or is of
-// an earlier release never makes another member look silent.
+// askThrough asks those directly for whom the relay has no answer, so a relay that fails
+// never makes another member look silent.
 func (g *gatherer) askThrough(relay string, group []*answer) {
 	req := request{Relay: make([]relayed, len(group))}
 	for i, a := range group {

@@ -121,7 +121,7 @@ type Status struct {
 	// SparedBound is the value of spared-collections while collections are near it, and otherwise 0.
 	SparedBound int64 `json:"spared_bound,omitempty"`
 
-	// Both are empty from releases before feature.KeptCopies.
+	// Both are empty in the history of an early release.
 	Version    string `json:"version,omitempty"`
 	AfterCrash string `json:"after_crash,omitempty"`
 

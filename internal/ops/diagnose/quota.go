@@ -50,9 +50,6 @@ func shortWithoutOne(classes []controlapi.Class, connection string) []Finding {
 			"{0} 所需空间将达到它能留给这些副本的 {1}，再次发生故障时可能丢失键。", short.On, percent(short.Fill))
 		remedy = say("Raise replica-memory, or add memory or a node.", "请调高 replica-memory，或增加内存或节点。")
 	}
-	if short.Older {
-		remedy = say("Its release does not let quotas grow, so raise the quota.", "该节点的版本不会自动扩大配额，请调高配额。")
-	}
 
 	f := finding(Warning, 0, say("The quota of the class {0} would not hold without {1}", "若 {1} 缺席，键类别 {0} 的配额将不够用", c.Use.Name, short.Away)).
 		detail(loss).

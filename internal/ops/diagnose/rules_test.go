@@ -141,7 +141,6 @@ var scenarios = []struct {
 	}},
 	{"placement", "", PlacementPanics, "", misplace(PlacementPanics)},
 	{"placement", "", PlacementPanicsForReplicas, "", misplace(PlacementPanicsForReplicas)},
-	{"placement", "", PlacementUnowned, "", misplace(PlacementUnowned)},
 	{"placement", "", PlacementFilled, "", misplace(PlacementFilled)},
 	{"too_few", "", "", "", func(c *cluster) {
 		c.Expected = Expected{Members: 5, SinceMS: c.AtMS}

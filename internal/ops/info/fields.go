@@ -416,7 +416,7 @@ func cluster(s *stats.Node) []Field {
 			metric("ringcache_fading_slots", "Slots with entries that may be out of date and go within ten minutes."),
 		field("ringcache_withheld_slots", h.WithheldSlots).
 			metric("ringcache_withheld_slots", "Slots with entries from a warm file that are not served until it is verified."),
-		field("ringcache_feature_level", m.FeatureLevel),
+		field("ringcache_feature_level", 8), // without it, a proxy of 0.3.0 loads scripts into the nodes itself
 		field("ringcache_changelog_keys", h.ChangeLogKeys).
 			metric("ringcache_changelog_keys", "Changed keys that are listed for a node that may come back."),
 		field("ringcache_changelog_max_keys", h.ChangeLogLimit).

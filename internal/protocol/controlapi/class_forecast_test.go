@@ -20,9 +20,6 @@ func sessionNodes(change func(*ClassUse), bytes ...int64) []Node {
 
 func TestStatusWarnsOnlyWhereAQuotaCannotGrowEnough(t *testing.T) {
 	profile := func(*ClassUse) {}
-	older := func(u *ClassUse) {
-		*u = ClassUse{Name: u.Name, Bytes: u.Bytes, Quota: u.Quota, ReplicaQuota: u.ReplicaQuota}
-	}
 	large := func(u *ClassUse) {
 		*u = ClassUse{Name: u.Name, Bytes: u.Bytes, Quota: 500, UsualQuota: 500, MostQuota: 600}
 	}
@@ -36,8 +33,6 @@ func TestStatusWarnsOnlyWhereAQuotaCannotGrowEnough(t *testing.T) {
 		"two at 95 %":            {sessionNodes(profile, 142, 142), ""},
 		"three at 95 %":          {sessionNodes(profile, 142, 142, 142), ""},
 		"five beyond the quota":  {sessionNodes(profile, 400, 400, 400, 400, 400), ""},
-		"older ones at 60 %":     {sessionNodes(older, 90, 90, 90), ""},
-		"older ones at 80 %":     {sessionNodes(older, 120, 120, 120), "126% of the room that it can give to its keys, and could evict the rest; its release"},
 		"a large quota":          {sessionNodes(large, 350, 350), "while a is away: b would need 117% of the room that it can give to its keys"},
 		"the same with three":    {sessionNodes(large, 350, 350, 350), ""},
 		"no room for replicas":   {sessionNodes(wide, 170, 170, 170), "its replicas, and could evict the rest; raise replica-memory"},

@@ -5,7 +5,7 @@ type Commands struct {
 	AtMS     int64          `json:"at_ms"`
 	View     string         `json:"view"`     // two replies give a rate only if this and Silent are the same
 	Commands []CommandStats `json:"commands"` // the most time first
-	Silent   []string       `json:"silent"`   // members that did not answer, or run an earlier release
+	Silent   []string       `json:"silent"`   // members that did not answer
 }
 
 // CommandStats are the figures of one command.

@@ -83,8 +83,7 @@ func (s *Status) judgeCopies(nodes []Node) {
 	}
 
 	for i := range nodes {
-		// A release without after-crash does not tell its replicas either.
-		if n := &nodes[i]; n.Answers && n.Figures.AfterCrash != "" && n.Figures.Replicas == 0 {
+		if n := &nodes[i]; n.Answers && n.Figures.Replicas == 0 {
 			s.Copies.AddUnreplicated(n.Figures.Keys)
 		}
 	}

@@ -17,29 +17,25 @@ func nodesWith(figures ...Figures) (nodes []Node) {
 	return nodes
 }
 
-func TestMembersOfAnEarlierReleaseRaiseNoFalseNote(t *testing.T) {
+func TestOnlyTheValuesThatMembersTellAreCompared(t *testing.T) {
 	shared := []SharedSetting{{Name: "max-value"}, {Name: "replicas"}, {Name: SettingClasses}}
-	profile := Figures{Replicas: 1, AfterCrash: AfterCrashKeep, Rules: []RulesSummary{{Setting: SettingClasses, Digest: "first"}}}
-	plain := Figures{AfterCrash: AfterCrashFade, Rules: []RulesSummary{{Setting: SettingClasses, Digest: noRules}}}
 	tells := func(maxValue, classes string) []SettingValue {
 		return []SettingValue{{"max-value", maxValue}, {"replicas", "1"}, {SettingClasses, classes}}
 	}
 
 	for name, c := range map[string]struct {
-		older  Figures
 		second []SettingValue
 		want   []string
 	}{
-		"all with the profile":           {profile, tells("4mb", "longer"), nil},
-		"the older without it":           {plain, tells("4mb", "longer"), []string{"replicas", SettingClasses}},
-		"the newer ones differ":          {profile, tells("256kb", "longer"), []string{"max-value"}},
-		"one has copied the first class": {profile, tells("4mb", "first"), []string{SettingClasses}},
-		"one has not told":               {profile, nil, nil},
+		"all the same":                   {tells("4mb", "longer"), nil},
+		"one differs":                    {tells("256kb", "longer"), []string{"max-value"}},
+		"one has copied the first class": {tells("4mb", "first"), []string{SettingClasses}},
+		"one has not told":               {nil, nil},
 	} {
 		told := map[string][]SettingValue{"a": tells("4mb", "longer"), "b": c.second}
 
 		var got []string
-		for _, d := range Differences(shared, nodesWith(profile, profile, c.older), told) {
+		for _, d := range Differences(shared, nodesWith(Figures{}, Figures{}, Figures{}), told) {
 			got = append(got, d.Setting)
 		}
 		if !slices.Equal(got, c.want) {

@@ -9,7 +9,6 @@ type RestartCheck struct {
 	// Cautions say what the restart would lose. If there are any, it needs FORCE.
 	Cautions []string `json:"cautions"`
 
-	// These two are missing up to release ea7e5b9.
 	PauseMS int64  `json:"pause_ms"` // an estimate
 	Warning string `json:"warning"`  // a risk that needs no FORCE
 

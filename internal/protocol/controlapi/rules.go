@@ -65,12 +65,12 @@ func (r Rules) Summary() RulesSummary {
 // judgeRules notes members that follow other rules than their own files say.
 func (s *Status) judgeRules(nodes []Node) {
 	for _, setting := range []string{SettingClasses, SettingProtect, SettingCompress, SettingHotKeys} {
+		isOverruled := func(sum RulesSummary) bool { return (sum.Setting == setting) && (sum.Overruled > 0) }
 		overruledAt := ""
 
 		for i := range nodes {
-			n := &nodes[i]
-			if sum, _ := n.rules(setting); sum.Overruled > 0 {
-				overruledAt = n.Addr
+			if slices.ContainsFunc(nodes[i].Figures.Rules, isOverruled) {
+				overruledAt = nodes[i].Addr
 			}
 		}
 
@@ -78,15 +78,4 @@ func (s *Status) judgeRules(nodes []Node) {
 			s.Notes = append(s.Notes, fmt.Sprintf("a command overrules a part of %s, as on %s: `ringcache config rules` shows which", setting, overruledAt))
 		}
 	}
-}
-
-func (e *Node) rules(setting string) (sum RulesSummary, known bool) {
-	for _, sum := range e.Figures.Rules {
-		if sum.Setting == setting {
-			return sum, true
-		}
-	}
-
-	// A release that tells of no rules may have some, but it has no classes.
-	return RulesSummary{Digest: noRules}, e.Answers && setting == SettingClasses
 }

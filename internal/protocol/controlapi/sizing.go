@@ -34,7 +34,7 @@ type NodeCurve struct {
 	SampledKeys    int          `json:"sampled_keys"` // 0 while its memory is too empty to matter
 	Points         []CurvePoint `json:"points"`
 
-	Booked  []Booking `json:"booked"`        // memory beside the entries; earlier releases do not tell
+	Booked  []Booking `json:"booked"`        // memory beside the entries
 	Outside int64     `json:"outside_bytes"` // what the entries give up for it
 }
 

@@ -2,6 +2,7 @@ package controlapi
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -35,7 +36,7 @@ func TestSmallNodeIsToldItsWeight(t *testing.T) {
 }
 
 func TestStopObstacles(t *testing.T) {
-	for want, f := range map[string]Figures{"older version": {}, "data-dir": {DrainLimitMS: 1}, "moving": {DrainLimitMS: 1, KeepsEntries: true, ChangesOpen: 1}} {
+	for want, f := range map[string]Figures{"data-dir": {DrainLimitMS: 1}, "moving": {DrainLimitMS: 1, KeepsEntries: true, ChangesOpen: 1}} {
 		if got := StopObstacles([]Node{{Answers: true, State: "active", Figures: f}}, true); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -45,14 +46,17 @@ func TestStopObstacles(t *testing.T) {
 // judged is the status of three sound members a, b and c with these figures, as a gives it.
 func judged(figures ...Figures) Status {
 	var nodes []Node
+	told := map[string][]SettingValue{}
 	for i, f := range figures {
+		name := "abc"[i : i+1]
 		f.Serving = ring.Slots
-		nodes = append(nodes, Node{Addr: "abc"[i : i+1], Health: "alive", Answers: true, Figures: f})
+		nodes = append(nodes, Node{ID: name, Addr: name, Health: "alive", Answers: true, Figures: f})
+		told[name] = []SettingValue{{"replicas", strconv.Itoa(f.Replicas)}, {"after-crash", f.AfterCrash}}
 	}
 
 	s := Status{View: figures[0].View, SlotsOwned: ring.Slots}
 	s.Judge(nodes, figures[0].PinsDigest)
-	s.NoteDifferences(Differences([]SharedSetting{{Name: "replicas"}, {Name: "after-crash"}}, nodes, nil))
+	s.NoteDifferences(Differences([]SharedSetting{{Name: "replicas"}, {Name: "after-crash"}}, nodes, told))
 
 	return s
 }
@@ -74,9 +78,7 @@ func TestStatusWarnsWhileAfterCrashDiffers(t *testing.T) {
 		want   string
 	}{
 		{judged(keep, keep, fade), "(fade on c; keep on a and 1 more)"},
-		{judged(keep, Figures{}, keep), "a release without it on b"},
 		{judged(keep, keep, keep), ""},
-		{judged(Figures{AfterCrash: AfterCrashFade}, Figures{}, Figures{}), ""},
 	} {
 		notes := strings.Join(tc.status.Notes, "\n")
 		if !strings.Contains(notes, tc.want) || (notes == "") != (tc.want == "") || tc.status.State != StateOK {

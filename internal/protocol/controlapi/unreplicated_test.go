@@ -17,7 +17,6 @@ func TestStatusSaidThatAllKeysHaveACopy(t *testing.T) {
 		{judged(with, without, with), 0.75, -1, "differ in replicas (0 on b; 1 on a and 1 more)"},
 		{judged(with, with, with), 1, 1, ""},
 		{judged(without, without, without), -1, -1, ""},
-		{judged(with, Figures{Keys: 20}, with), 1, 1, ""}, // its release does not tell
 	} {
 		if got := c.status.Copies; got.OfKeys() != c.keys || got.OfReads() != c.reads {
 			t.Errorf("%+v, want shares of %v and %v", got, c.keys, c.reads)

@@ -186,7 +186,7 @@ type Figures struct {
 	WeightKeeps      bool    `json:"weight_keeps"`      // one that is set goes on after a restart
 	UnsteadyMS       int64   `json:"unsteady_ms"`       // how much longer steady-after keeps its weight at 0
 
-	DrainLimitMS  int64    `json:"drain_limit_ms"` // longest time of its drain; 0 from older versions
+	DrainLimitMS  int64    `json:"drain_limit_ms"` // longest time of its drain
 	KeepsEntries  bool     `json:"keeps_entries"`  // over a restart
 	CopiesMissing int      `json:"copies_missing"` // of its slots, not yet complete at other members
 	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
@@ -200,7 +200,6 @@ type Figures struct {
 	// NeedsReturnWithinMS is what return-within should be, if its last save and load took longer than the others wait; else 0.
 	NeedsReturnWithinMS int64 `json:"needs_return_within_ms"`
 
-	// Releases before feature.KeptCopies tell none of these.
 	Version    string `json:"version"`     // of ring-cache
 	Replicas   int    `json:"replicas"`    // as configured
 	AfterCrash string `json:"after_crash"` // AfterCrashFade or AfterCrashKeep
@@ -209,10 +208,9 @@ type Figures struct {
 	Machine       string `json:"machine"`        // the same for members that share a machine; "" if unknown
 	MachineMemory int64  `json:"machine_memory"` // bytes, whatever a container's limit is
 
-	Removals Removals `json:"removals"` // zero up to release ea7e5b9
-	Withheld Withheld `json:"withheld"` // zero up to release 108dd9a
+	Removals Removals `json:"removals"`
+	Withheld Withheld `json:"withheld"`
 
-	// Both are empty up to release 31a23990.
 	Classes []ClassUse     `json:"classes"`
 	Rules   []RulesSummary `json:"rules"`
 }

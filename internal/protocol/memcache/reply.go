@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"strconv"
 
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
@@ -113,7 +112,7 @@ func errorLine(text []byte) string {
 		return "SERVER_ERROR out of memory storing object"
 	case bytes.HasPrefix(text, []byte(replycode.TooLarge+" value")):
 		return errTooLarge
-	case feature.Unknown(string(text)):
+	case replycode.Unknown(string(text)):
 		return "SERVER_ERROR this command needs ring-cache nodes of the proxy's release behind it"
 	}
 	return "SERVER_ERROR " + string(text)

@@ -83,8 +83,7 @@ type Process struct{ ID, Boot string }
 // Member is a node as a proxy needs to know it.
 type Member struct {
 	Process
-	Addr     string
-	HasFeeds bool // false for earlier releases
+	Addr string
 }
 
 // Notice is a push that is no message.
@@ -108,7 +107,7 @@ func (n Notice) Encode() []byte {
 		w.BulkString(m.ID)
 		w.BulkString(m.Boot)
 		w.BulkString(m.Addr)
-		w.BulkString(strconv.FormatBool(m.HasFeeds))
+		w.BulkString("true") // or a proxy of 0.3.0 opens no feed at this member
 	}
 	return w.Buf
 }
@@ -127,7 +126,7 @@ func Decode(v resp.Value) (n Notice, ok bool) {
 		}
 
 		process := Process{ID: m.Elems[0].Text(), Boot: m.Elems[1].Text()}
-		n.Members = append(n.Members, Member{Process: process, Addr: m.Elems[2].Text(), HasFeeds: m.Elems[3].Text() == "true"})
+		n.Members = append(n.Members, Member{Process: process, Addr: m.Elems[2].Text()})
 	}
 	return n, n.Kind != Members || len(n.Members) > 0
 }

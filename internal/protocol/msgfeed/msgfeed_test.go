@@ -20,7 +20,7 @@ func TestNoticesArriveAsTheyWereSent(t *testing.T) {
 		sent := Notice{Kind: []Kind{Members, Turn, Missed, HandedOver, Stopped}[r.IntN(5)], At: r.Int64()}
 		for i := range 1 + r.IntN(5) {
 			process := Process{ID: fmt.Sprint(r.Uint64()), Boot: fmt.Sprint(r.Uint64())}
-			sent.Members = append(sent.Members, Member{Process: process, Addr: fmt.Sprintf("[::%d]:7001", i), HasFeeds: r.IntN(2) == 0})
+			sent.Members = append(sent.Members, Member{Process: process, Addr: fmt.Sprintf("[::%d]:7001", i)})
 		}
 
 		if got, ok := decodeBytes(sent.Encode()); !ok || !reflect.DeepEqual(got, sent) {

@@ -34,13 +34,9 @@ func Try(p Placement, nodes []Node, t *Table) (f Fault) {
 }
 
 // PlaceGuarded is Place for a program's own placement. After a panic, the table is that of the default ring.
-// With fill, that ring also gives an owner to each slot that has none.
-func PlaceGuarded(p Placement, nodes []Node, t *Table, fill bool) Fault {
-	// Members that do not fill leave the slots that a placement skips with node 0, and all must agree.
-	*t = Table{}
-	if fill {
-		t.Clear()
-	}
+// That ring also gives an owner to each slot that has none.
+func PlaceGuarded(p Placement, nodes []Node, t *Table) Fault {
+	t.Clear()
 
 	f := Try(p, nodes, t)
 	if f.Panicked() {
@@ -58,7 +54,7 @@ func PlaceGuarded(p Placement, nodes []Node, t *Table, fill bool) Fault {
 		return Fault{}
 	}
 
-	if fill && f.Unowned > 0 {
+	if f.Unowned > 0 {
 		var standard Table
 		PlaceByDefault(nodes, &standard)
 		for slot, owner := range t {

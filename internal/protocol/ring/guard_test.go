@@ -21,16 +21,14 @@ func TestAPanicGivesTheWholeTableOfTheDefaultRing(t *testing.T) {
 	var want Table
 	PlaceByDefault(threeNodes, &want)
 
-	for _, fill := range []bool{false, true} {
-		var got Table
-		f := PlaceGuarded(halfDone, threeNodes, &got, fill)
-		if got != want || f.Panic != "no such zone" || !strings.Contains(f.Stack, "guard_test.go") {
-			t.Errorf("fill %t: the ring's table %t, and %+v; want that table, the panic and its stack", fill, got == want, f)
-		}
+	var got Table
+	f := PlaceGuarded(halfDone, threeNodes, &got)
+	if got != want || f.Panic != "no such zone" || !strings.Contains(f.Stack, "guard_test.go") {
+		t.Errorf("the ring's table %t, and %+v; want that table, the panic and its stack", got == want, f)
 	}
 }
 
-func TestSlotsWithoutAnOwnerAreFilledOnlyOnRequest(t *testing.T) {
+func TestSlotsWithoutAnOwnerFollowTheDefaultRing(t *testing.T) {
 	const explicit, beyond, skipped = 10, 11, 12
 	sloppy := rule(func(nodes []Node, t *Table) {
 		for slot := range t {
@@ -46,27 +44,21 @@ func TestSlotsWithoutAnOwnerAreFilledOnlyOnRequest(t *testing.T) {
 	for slot := range want {
 		want[slot] = 1
 	}
-	want[explicit] = NoOwner
-	want[beyond] = NoOwner
-	want[skipped] = 0 // as members of earlier releases have it
 
 	got := want
 	got[skipped] = 2 // what a table had before must not count
-	if f := PlaceGuarded(sloppy, threeNodes, &got, false); got != want || f.Unowned != 2 {
-		t.Errorf("without fill: %v, %+v; want %v and two slots", got[explicit:skipped+1], f, want[explicit:skipped+1])
-	}
 
 	var standard Table
 	PlaceByDefault(threeNodes, &standard)
 	copy(want[explicit:], standard[explicit:skipped+1])
-	if f := PlaceGuarded(sloppy, threeNodes, &got, true); got != want || f.Unowned != 3 {
-		t.Errorf("with fill: %v, %+v; want %v and three slots", got[explicit:skipped+1], f, want[explicit:skipped+1])
+	if f := PlaceGuarded(sloppy, threeNodes, &got); got != want || f.Unowned != 3 {
+		t.Errorf("got %v, %+v; want %v and three slots", got[explicit:skipped+1], f, want[explicit:skipped+1])
 	}
 }
 
 func TestNoOwnerIsNoFaultWhileNoNodeHasWeight(t *testing.T) {
 	var got Table
-	if f := PlaceGuarded(rule(PlaceByDefault), []Node{{ID: "a"}}, &got, true); f != (Fault{}) || got[0] != NoOwner {
+	if f := PlaceGuarded(rule(PlaceByDefault), []Node{{ID: "a"}}, &got); f != (Fault{}) || got[0] != NoOwner {
 		t.Errorf("slot 0 has the owner %d, and the fault is %+v; want neither", got[0], f)
 	}
 }

@@ -19,7 +19,7 @@ type Clusters interface {
 }
 
 // clearByPrefix has each cluster delete the cache's keys by itself. refused says that a server has
-// answered that it cannot: it is no ring-cache, an earlier release is among its members, a proxy is
+// answered that it cannot: it is no ring-cache, a proxy is
 // moving in, or the user may not.
 func (c *Cache[K, V]) clearByPrefix(ctx context.Context, nodes []string) (refused bool, err error) {
 	clusters := [][]string{nodes}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/invariant"
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -140,28 +139,6 @@ func TestAFullNodeRefusesWholeCommandsAndStillRemoves(t *testing.T) {
 		story(t, l, fmt.Sprintf("HDEL h f%d => :1\nSREM s m%[1]d => :1\nZREM z m%[1]d => :1\nLREM l 1 m%[1]d => :1", i))
 	}
 	expect(t, l, "EXISTS h s z l", ":0")
-}
-
-func TestCollectionsWaitForOlderMembers(t *testing.T) {
-	l := newLocal(t, engine.Options{})
-	fill(l, 2)
-	run := func(line string) string {
-		args := parseLine(line)
-		tx, _ := l.eng.Lock(testSlot)
-		defer tx.Unlock()
-		l.w.Buf = l.w.Buf[:0]
-		Run(&Call{Cmd: command.Lookup(args[0]), Args: args, Tx: tx, W: &l.w, Eng: l.eng, Features: feature.NewCluster(feature.Member{Addr: "old:1"})})
-		return string(l.w.Buf)
-	}
-	for _, line := range []string{"HSET n a 1", "HINCRBY n a 1", "HSETEX n FIELDS 1 a 1", "SADD n a", "SMOVE s n m0", "SUNIONSTORE n s", "ZADD n 1 a",
-		"ZRANGESTORE n z 0 -1", "LPUSH n a", "RPOPLPUSH l n", "COPY h n", "RENAME z n", "SADD s new"} {
-		if got := run(line); !strings.HasPrefix(got, "-RCUPGRADE member old:1") {
-			t.Errorf("%s: %q", line, got)
-		}
-	}
-	if got := run("EXISTS n") + run("SCARD s") + run("HDEL h f0"); got != ":0\r\n:2\r\n:1\r\n" {
-		t.Errorf("%q", got)
-	}
 }
 
 func TestPopsTakeEachMemberOnce(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 const echoRows = 3000
@@ -166,51 +165,4 @@ func TestWaitCoversWritesWhileEchoesAreLeftOut(t *testing.T) {
 			}
 		}
 	})
-}
-
-// crashOfAJoiner kills a node that joins full ones, and returns how many keys are left. To givers of a level
-// without feature.OfferedDeadlines it sends every value back.
-func crashOfAJoiner(t *testing.T, givers feature.Level, inImport bool) (keys int64) {
-	simulate(t, func(t *testing.T, s *Sim) {
-		h := newFullWithFiles(t, s, "")
-		for _, name := range []string{"a", "b", "c"} {
-			s.Rumours.SetLevel(s.ID(name), givers)
-		}
-		s.Net.Latency(2 * time.Millisecond)
-
-		d := s.Open("d", func(o *node.Options) { o.WarmRate = 2000 }, "a:7001")
-		if err := d.Node.Start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		h.flood("new", 2000)
-		if !inImport {
-			h.quiet(t)
-			h.replicated()
-		} else if !d.Node.Transfer().Open() {
-			t.Fatal("the import is over")
-		}
-
-		die(s, "d")
-		s.Settled(everySlot()...)
-		s.quiet(t)
-
-		h.check()
-		keys = h.servedKeys()
-	})
-
-	return keys
-}
-
-func TestCrashOfAJoinerBesideFullGiversCostsNoMoreWithoutEchoes(t *testing.T) {
-	for _, inImport := range []bool{true, false} {
-		with := crashOfAJoiner(t, feature.OfferedDeadlines-1, inImport)
-		without := crashOfAJoiner(t, feature.Current, inImport)
-
-		t.Logf("during the import: %v; %d keys are left, and with echoes %d", inImport, without, with)
-
-		// Each survivor evicts a segment at a time, so equal runs differ: by 0.4 % as a rule, and by 1 % in one of thirty.
-		if without < with*98/100 {
-			t.Fail()
-		}
-	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -23,15 +22,13 @@ type Rumours struct {
 	members map[topology.NodeID]*rumourMember
 	deaf    map[topology.NodeID]bool
 	mute    map[topology.NodeID]bool
-	levels  map[topology.NodeID]feature.Level // of those that are not feature.Current
 	version uint64
 	refuse  func(topology.Member) error
 }
 
 // NewRumours makes an empty membership.
 func NewRumours() *Rumours {
-	return &Rumours{truth: map[topology.NodeID]topology.Member{}, members: map[topology.NodeID]*rumourMember{}, deaf: map[topology.NodeID]bool{}, mute: map[topology.NodeID]bool{},
-		levels: map[topology.NodeID]feature.Level{}}
+	return &Rumours{truth: map[topology.NodeID]topology.Member{}, members: map[topology.NodeID]*rumourMember{}, deaf: map[topology.NodeID]bool{}, mute: map[topology.NodeID]bool{}}
 }
 
 // rumourMember is one node's membership.
@@ -74,15 +71,6 @@ func (r *Rumours) Mute(id topology.NodeID, on bool) {
 	r.mu.Lock()
 	r.mute[id] = on
 	r.mu.Unlock()
-}
-
-// SetLevel makes a node pass for one of another release in the gossip.
-func (r *Rumours) SetLevel(id topology.NodeID, level feature.Level) {
-	r.mu.Lock()
-	r.levels[id] = level
-	r.mu.Unlock()
-
-	r.spread(id)
 }
 
 // Tell lets one node know the latest of the given members.
@@ -147,10 +135,6 @@ func (m *rumourMember) snapshot() membership.Snapshot {
 		s.Superseded, s.By = true, *m.by
 	}
 	for _, p := range m.known {
-		p.Level = feature.Current
-		if level, ok := m.r.levels[p.ID]; ok {
-			p.Level = level
-		}
 		if process := m.r.members[p.ID]; process != nil && process.o.Self.Boot == p.Boot {
 			p.Empty = process.o.Empty
 		}

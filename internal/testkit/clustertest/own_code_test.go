@@ -9,8 +9,6 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/testkit/faulty"
 )
@@ -68,25 +66,6 @@ func TestKeysOutliveAFaultyPlacementAndGoBackWithItsZone(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestSlotsAreFilledOnlyOnceEveryMemberWould(t *testing.T) {
-	simulate(t, func(t *testing.T, s *Sim) {
-		s.Rumours.SetLevel(s.ID("b"), feature.FilledSlots-1)
-		startInZones(t, s, faulty.Leaves)
-
-		die(s, "c")
-		wantPlacementFinding(t, s, "unowned")
-		if owned := s.Get("a").Node.View().Owned(); owned != ring.Slots-faulty.ZoneSlots {
-			t.Errorf("beside an earlier release, %d slots have an owner; want %d, as it computes", owned, ring.Slots-faulty.ZoneSlots)
-		}
-
-		s.Kill("b")
-		s.Rumours.SetLevel(s.ID("b"), feature.Current)
-		s.Add("b", "a")
-		s.Settled(everySlot()...)
-		wantPlacementFinding(t, s, "filled")
-	})
 }
 
 // reportsLast protects the keys that begin with "report", while they take at most two fifths of the memory.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -47,24 +46,21 @@ func fillSlots(t *testing.T, n *SimNode, slots []uint16, each int) {
 }
 
 func TestAShortDrainLostKeys(t *testing.T) {
-	for _, level := range []feature.Level{feature.Current, feature.Collections} {
-		simulate(t, func(t *testing.T, s *Sim) {
-			slots := slotsOfSecond(t)
-			s.Change = func(o *node.Options) { o.DrainTimeout = 2 * time.Second }
-			s.Rumours.SetLevel(s.ID("b"), level)
-			s.Add("a", "a")
-			b := s.Add("b", "a")
-			s.Settled(everySlot()...)
-			fillSlots(t, b, slots, 400)
+	simulate(t, func(t *testing.T, s *Sim) {
+		slots := slotsOfSecond(t)
+		s.Change = func(o *node.Options) { o.DrainTimeout = 2 * time.Second }
+		s.Add("a", "a")
+		b := s.Add("b", "a")
+		s.Settled(everySlot()...)
+		fillSlots(t, b, slots, 400)
 
-			s.Net.Latency(time.Millisecond)
-			if err := b.Node.Drain(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			s.Kill("b")
-			wantKeys(t, s, int64(400*len(slots)))
-		})
-	}
+		s.Net.Latency(time.Millisecond)
+		if err := b.Node.Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.Kill("b")
+		wantKeys(t, s, int64(400*len(slots)))
+	})
 }
 
 func TestAFastImportOverranTheCopies(t *testing.T) {

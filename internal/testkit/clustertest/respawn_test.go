@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -36,20 +35,11 @@ func takeovers(s *Sim, names ...string) (slots int) {
 }
 
 func TestRespawnedProcessWasGivenAllSlotsWhileItHadNothing(t *testing.T) {
-	for name, c := range map[string]struct {
-		afterCrash string
-		level      feature.Level // of b
-		takesOver  bool
-	}{
-		"keep":               {"keep", feature.Current, true},
-		"fade":               {"fade", feature.Current, true},
-		"an earlier release": {"keep", feature.Outages, false},
-	} {
-		t.Run(name, func(t *testing.T) {
+	for _, afterCrash := range []string{"keep", "fade"} {
+		t.Run(afterCrash, func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
-				s.Change = withReplica(c.afterCrash)
+				s.Change = withReplica(afterCrash)
 				replicaCluster(t, s, 1, "a", "b", "c")
-				s.Rumours.SetLevel(s.ID("b"), c.level)
 				keys := newLedger(t, s)
 				copied(t, s, 1, "a", "b", "c")
 				before := s.Get("a").Node.View()
@@ -60,7 +50,7 @@ func TestRespawnedProcessWasGivenAllSlotsWhileItHadNothing(t *testing.T) {
 				pass(time.Minute)
 				keys.check()
 
-				if slots := takeovers(s, "a", "b"); (slots > ring.Slots/4) != c.takesOver {
+				if slots := takeovers(s, "a", "b"); slots <= ring.Slots/4 {
 					t.Errorf("the replicas of %d slots have taken over where they were", slots)
 				}
 				if moves := topology.Diff(before, s.Get("a").Node.View()).Moves; len(moves) > 0 {

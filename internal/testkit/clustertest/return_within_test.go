@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -106,20 +105,6 @@ func TestReturnWithinDoesNotLengthenTheWaitAfterACrash(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestReturnWithinWaitsNoLongerBesideAnEarlierRelease(t *testing.T) {
-	dir := t.TempDir()
-	simulate(t, func(t *testing.T, s *Sim) {
-		h := slowDisks(t, s, dir, time.Hour)
-		s.Rumours.SetLevel(s.ID("c"), feature.LongReturns-1)
-
-		h.drain("b")
-		pass(engine.PlaceFor + time.Second)
-		if s.Get("a").Node.Engine().KeepsPlace() {
-			t.Error("the node still has its place")
-		}
-	})
 }
 
 func TestNodeThatLoadedForTooLongOffersReturnWithin(t *testing.T) {

@@ -23,8 +23,6 @@ const (
 type nodeKeys struct {
 	secret, password string
 	accepted, users  []string
-	// earlier makes the node ignore its password towards peers, as releases up to c39995a do.
-	earlier bool
 }
 
 // locked is a cluster of a, b and c with real gossip, and the values that it must hold.
@@ -50,9 +48,6 @@ func lock(t *testing.T, s *Sim, k nodeKeys) *locked {
 
 func (l *locked) start(name string, k nodeKeys) error {
 	l.Clock = func(string) func() time.Time { return time.Now }
-	if k.earlier {
-		l.Clock = nil // the node is then not attached to its server, and knows no users
-	}
 	n := l.Open(name, func(o *node.Options) {
 		o.ClusterSecret, o.AcceptedSecrets, o.Password, o.Users, o.JoinSteps = k.secret, k.accepted, k.password, k.users, 1
 	}, "a:7001", "b:7001", "c:7001")
@@ -181,20 +176,9 @@ func TestANodeWithoutThePasswordJoined(t *testing.T) {
 }
 
 func TestANodeWithAPasswordJoinedThoseWithout(t *testing.T) {
-	for _, k := range []nodeKeys{{}, {password: "another", earlier: true}} {
+	for _, k := range []nodeKeys{{}, {password: "another"}} {
 		simulate(t, func(t *testing.T, s *Sim) { lock(t, s, k).refuses(nodeKeys{password: "p"}) })
 	}
-}
-
-func TestAnUpgradeWithOnlyAPasswordEndsWithClosedDoors(t *testing.T) {
-	simulate(t, func(t *testing.T, s *Sim) {
-		l := lock(t, s, nodeKeys{password: "p", earlier: true})
-		l.restart("a", nodeKeys{password: "p"})
-		l.restart("b", nodeKeys{password: "p", earlier: true})
-		l.roll(nodeKeys{password: "p"})
-		l.refuses(nodeKeys{})
-		l.wantSilentGossip()
-	})
 }
 
 func TestThePasswordChangesWhileTheNodesRun(t *testing.T) {
@@ -223,10 +207,10 @@ func TestThePasswordChangesByRestarts(t *testing.T) {
 
 func TestASecretTakesThePlaceOfThePassword(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
-		l := lock(t, s, nodeKeys{password: "p", earlier: true})
+		l := lock(t, s, nodeKeys{password: "p"})
 		l.roll(nodeKeys{password: "p", accepted: []string{newSecret}})
 		l.roll(nodeKeys{password: "p", secret: newSecret, accepted: []string{"p"}})
-		l.restart("a", nodeKeys{password: "p", secret: newSecret, earlier: true})
+		l.restart("a", nodeKeys{password: "p", secret: newSecret})
 	})
 }
 

@@ -93,7 +93,7 @@ func proveAsClient(conn net.Conn, secret string) error {
 	}
 
 	t := transcript{cluster: command.ClientRealm, nonceD: newNonce()}
-	hello, err := ask("RC.HELLO", strconv.Itoa(PeerProtocol), t.cluster, t.dialler.String(), hex.EncodeToString(t.nonceD[:]))
+	hello, err := ask("RC.HELLO", strconv.Itoa(outsideProtocol), t.cluster, t.dialler.String(), hex.EncodeToString(t.nonceD[:]))
 	if err != nil {
 		return err
 	}

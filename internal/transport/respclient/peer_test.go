@@ -118,13 +118,14 @@ func TestServerHelloRefuses(t *testing.T) {
 		args []string
 		want error
 	}{
-		{"too few", []string{"RC.HELLO", "1", "c", id}, errs.ErrProtocol},
-		{"higher protocol", []string{"RC.HELLO", "2", "c", id, nonce}, errs.ErrMismatch},
-		{"other cluster", []string{"RC.HELLO", "1", "d", id, nonce}, errs.ErrMismatch},
-		{"bad ID", []string{"RC.HELLO", "1", "c", "xyz", nonce}, errs.ErrProtocol},
-		{"short nonce", []string{"RC.HELLO", "1", "c", id, nonce[:30]}, errs.ErrProtocol},
-		{"bad nonce", []string{"RC.HELLO", "1", "c", id, nonce[:31] + "g"}, errs.ErrProtocol},
-		{"later fields", []string{"RC.HELLO", "1", "c", id, nonce, "future"}, nil},
+		{"too few", []string{"RC.HELLO", "2", "c", id}, errs.ErrProtocol},
+		{"higher protocol", []string{"RC.HELLO", "3", "c", id, nonce}, errs.ErrMismatch},
+		{"the protocol of 0.3.0", []string{"RC.HELLO", "1", "c", id, nonce}, errs.ErrOtherRelease},
+		{"other cluster", []string{"RC.HELLO", "2", "d", id, nonce}, errs.ErrMismatch},
+		{"bad ID", []string{"RC.HELLO", "2", "c", "xyz", nonce}, errs.ErrProtocol},
+		{"short nonce", []string{"RC.HELLO", "2", "c", id, nonce[:30]}, errs.ErrProtocol},
+		{"bad nonce", []string{"RC.HELLO", "2", "c", id, nonce[:31] + "g"}, errs.ErrProtocol},
+		{"later fields", []string{"RC.HELLO", "2", "c", id, nonce, "future"}, nil},
 	}
 	for _, tt := range tests {
 		w := resp.Writer{Proto: 2}
@@ -143,7 +144,7 @@ func TestServerHelloRefuses(t *testing.T) {
 // proof of one session does not open another.
 func TestProofsCannotBeReflected(t *testing.T) {
 	a := &PeerAuth{Cluster: "c", Secret: []byte("s"), Self: nodeID(1)}
-	hello := words("RC.HELLO", "1", "c", nodeID(2).String(), "00112233445566778899aabbccddeeff")
+	hello := words("RC.HELLO", "2", "c", nodeID(2).String(), "00112233445566778899aabbccddeeff")
 	w := resp.Writer{Proto: 2}
 	h, err := a.ServerHello(hello, &w)
 	if err != nil {

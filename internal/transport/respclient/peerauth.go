@@ -13,14 +13,35 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// PeerProtocol is the version of the internal commands. A peer with another
-// one is refused.
-const PeerProtocol = 1
+// PeerProtocol is the version of the commands between the members of a cluster. A node with another
+// one is refused. Releases up to 0.3.0 have 1.
+const PeerProtocol = 2
+
+// outsideProtocol takes its place in the handshake of twins and of clients. They send none of the members'
+// commands, and are upgraded at other times than the cluster.
+const outsideProtocol = 1
+
+// otherProtocol begins the refusal of another protocol in every release, so the refused node can recognise it.
+const otherProtocol = "peer protocol "
+
+// UpgradeAdvice ends an error about a node with another PeerProtocol.
+const UpgradeAdvice = "start each node with the release that the cluster runs; to upgrade, stop all nodes with " +
+	"`ringcache cluster stop --keep` and start them with the new release, or `import` into a new cluster: see docs/operate/upgrade.md"
+
+// protocolOf returns the protocol of a cluster's name, or of the realm that stands in its place.
+func protocolOf(cluster string) int {
+	if (cluster == TwinRealm) || (cluster == command.ClientRealm) {
+		return outsideProtocol
+	}
+
+	return PeerProtocol
+}
 
 // TwinRealm takes the place of the cluster's name between nodes of two clusters, which prove the link
 // secret instead. No cluster can have this name.
@@ -104,7 +125,7 @@ func (t *transcript) proof(secret, role string) ([]byte, error) {
 		mac.Write(b)
 	}
 	part([]byte(role))
-	part([]byte(strconv.Itoa(PeerProtocol)))
+	part([]byte(strconv.Itoa(protocolOf(t.cluster))))
 	part([]byte(t.cluster))
 	part(t.dialler[:])
 	part(t.acceptor[:])
@@ -134,7 +155,7 @@ func (a *PeerAuth) ServerHello(args [][]byte, w *resp.Writer) (*Handshake, error
 		return nil, err
 	}
 	w.Array(5)
-	w.Int(PeerProtocol)
+	w.Int(int64(protocolOf(a.Cluster)))
 	w.BulkString(a.Cluster)
 	w.BulkString(a.Self.String())
 	w.BulkString(hex.EncodeToString(h.transcript.nonceA[:]))
@@ -146,8 +167,9 @@ func (a *PeerAuth) serverHello(args [][]byte) (*Handshake, []byte, error) {
 	if len(args) < 5 {
 		return nil, nil, fmt.Errorf("%w: RC.HELLO needs protocol, cluster, node ID and nonce", errs.ErrProtocol)
 	}
-	if string(args[1]) != strconv.Itoa(PeerProtocol) {
-		return nil, nil, fmt.Errorf("%w: peer protocol %.20q, this node speaks %d", errs.ErrMismatch, args[1], PeerProtocol)
+	if own := protocolOf(string(args[2])); string(args[1]) != strconv.Itoa(own) {
+		return nil, nil, fmt.Errorf("%w: %s%.20q, this node speaks %d; %w: %s",
+			errs.ErrMismatch, otherProtocol, args[1], own, errs.ErrOtherRelease, UpgradeAdvice)
 	}
 	if string(args[2]) != a.Cluster {
 		return nil, nil, fmt.Errorf("%w: the node that was called belongs to cluster %q, the caller to %.*q; set cluster-name to the same on both", errs.ErrMismatch, a.Cluster, maxCluster, args[2])
@@ -225,6 +247,9 @@ func peerReplyError(v resp.Value) error {
 	text := string(v.Str)
 	switch code, _, _ := strings.Cut(text, " "); code {
 	case replycode.Mismatch:
+		if strings.HasPrefix(text, code+" "+errs.ErrMismatch.Error()+": "+otherProtocol) {
+			return fmt.Errorf("%w: it runs another release, and %w: %s", errs.ErrMismatch, errs.ErrOtherRelease, UpgradeAdvice)
+		}
 		return fmt.Errorf("%w: %s", errs.ErrMismatch, text)
 	case replycode.Auth, "NOAUTH", "NOPERM":
 		return fmt.Errorf("%w: %s", errs.ErrAuth, text)
@@ -237,7 +262,7 @@ func peerReplyError(v resp.Value) error {
 func (a *PeerAuth) dialPeer(ask func(args ...string) (resp.Value, error)) (topology.NodeID, resp.Value, error) {
 	none := topology.NodeID{}
 	nonce := newNonce()
-	v, err := ask("RC.HELLO", strconv.Itoa(PeerProtocol), a.Cluster, a.Self.String(), hex.EncodeToString(nonce[:]))
+	v, err := ask("RC.HELLO", strconv.Itoa(protocolOf(a.Cluster)), a.Cluster, a.Self.String(), hex.EncodeToString(nonce[:]))
 	if err != nil {
 		return none, v, err
 	}
@@ -267,8 +292,8 @@ func (a *PeerAuth) checkHello(v resp.Value, nonce [nonceBytes]byte) (*transcript
 	if v.Kind != resp.Array || len(v.Elems) < 5 {
 		return nil, fmt.Errorf("%w: the answer to RC.HELLO is a %v of %d elements", errs.ErrProtocol, v.Kind, len(v.Elems))
 	}
-	if p := v.Elems[0].Text(); p != strconv.Itoa(PeerProtocol) {
-		return nil, fmt.Errorf("%w: the peer speaks protocol %.20q, this node %d", errs.ErrMismatch, p, PeerProtocol)
+	if p := v.Elems[0].Text(); p != strconv.Itoa(protocolOf(a.Cluster)) {
+		return nil, fmt.Errorf("%w: the peer speaks protocol %.20q, this node %d", errs.ErrMismatch, p, protocolOf(a.Cluster))
 	}
 	if c := v.Elems[1].Text(); c != a.Cluster {
 		return nil, fmt.Errorf("%w: the peer belongs to cluster %.*q, this node to %q", errs.ErrMismatch, maxCluster, c, a.Cluster)

@@ -22,7 +22,7 @@ func TestReplayOfANewNodeKeepsEachTurnInItsPlace(t *testing.T) {
 			began := time.Now()
 			var seconds atomic.Int64
 			s, _ := start(t, Options{Now: func() time.Time { return began.Add(time.Duration(seconds.Load()) * time.Second) }})
-			s.SetMembers([]msgfeed.Member{{Addr: "new:7001", HasFeeds: true}})
+			s.SetMembers([]msgfeed.Member{{Addr: "new:7001"}})
 			s.KeepRecent(true)
 
 			publish := func(channel, text string) {

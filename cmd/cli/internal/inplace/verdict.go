@@ -11,8 +11,10 @@ import (
 
 	"github.com/ringcache/ringcache/cmd/cli/internal/config"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/transport/acl"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -50,6 +52,9 @@ func Answer(in io.Reader, out io.Writer, c *config.Config, version string) error
 	if q.Format != format {
 		return fmt.Errorf("the running process hands over in format %d, this binary reads %d: %s", q.Format, format, bySignal)
 	}
+	if hasMembers := len(q.Secrets) > 0; hasMembers && (q.Protocol != respclient.PeerProtocol) {
+		return fmt.Errorf("the members run another release, and %w: %s", errs.ErrOtherRelease, respclient.UpgradeAdvice)
+	}
 
 	o := &c.Options
 	users, err := server.Rehearse(server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, IO: o.IO})
@@ -60,7 +65,13 @@ func Answer(in io.Reader, out io.Writer, c *config.Config, version string) error
 		return err
 	}
 
-	return json.NewEncoder(out).Encode(verdict{Format: format, Version: version, MaxMemory: o.MaxMemory, Cautions: q.cautions(c, users)})
+	return json.NewEncoder(out).Encode(verdict{
+		Format:    format,
+		Protocol:  respclient.PeerProtocol,
+		Version:   version,
+		MaxMemory: o.MaxMemory,
+		Cautions:  q.cautions(c, users),
+	})
 }
 
 func (q *question) checkFixed(c *config.Config) error {

@@ -119,7 +119,7 @@ function Chart({ curve, nodes, lead, from, to, cursor, pointer, marks, markers, 
 // useNodeLines fetches the curves of single nodes, the conspicuous ones first, while they are wanted.
 function useNodeLines(span) {
   const { picture } = usePage()
-  const members = span ? picture.members.filter(m => !m.legacy && m.seen_ms > (span.since ?? picture.at_ms - 900000)) : []
+  const members = span ? picture.members.filter(m => m.seen_ms > (span.since ?? picture.at_ms - 900000)) : []
   const chosen = members.length > maxLines ? members.toSorted((a, b) => conspicuous(b) - conspicuous(a)).slice(0, maxLines) : members
   const ids = chosen.map(m => m.id).sort(), answers = useEach('curves', ids.map(node => ({ ...span, node })), span?.since ? 0 : 3).data ?? []
   const lines = answers.flat().map(line => ({ ...line, colour: colourOf(picture, line.addr) }))

@@ -14,7 +14,7 @@ export function State({ member: m }) {
   return (
     <>
       <Tag level={level}>{term('state', m.health == 'alive' ? m.state : m.health)}</Tag>
-      {m.legacy ? <small> {t('legacy')}</small> : m.old && m.seen_ms > 0 && <small> {t('seen', when(m.seen_ms))}</small>}
+      {m.old && m.seen_ms > 0 && <small> {t('seen', when(m.seen_ms))}</small>}
     </>
   )
 }

@@ -90,7 +90,7 @@ function Node({ member: m }) {
 
 // Versions has one line for each version that runs. It names the nodes only while they differ.
 function Versions({ members }) {
-  const running = members.filter(m => !gone(m) && (!m.old || m.legacy))
+  const running = members.filter(m => !gone(m) && !m.old)
   const versions = [...new Set(running.map(m => m.version))]
   const addrs = version => running.filter(m => m.version === version).map(m => m.addr)
   const few = list => list.slice(0, 8).join(', ') + (list.length > 8 ? ' …' : '')
