@@ -2,12 +2,33 @@ package deploy
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
 func tryUpgrade(r *release) {
 	r.provide("")
-	r.run("helm install ringcache %s/earlier/dist/ringcache-*.tgz --wait -f %[1]s/earlier/dist/helm-values.yaml %s", *work, small)
+	r.run("helm install ringcache %s/earlier/dist/ringcache-*.tgz --wait -f %[1]s/earlier/dist/helm-values.yaml -f deploy/testdata/0.3.0/helm-volumes.yaml %s",
+		*work, small)
+	v := r.visit("ringcache")
+	v.fill(20)
+
+	r.helm(withVolumes + small)
+	r.await("the first new pod says how to upgrade", func() bool {
+		return strings.Contains(r.field(2, ".status.containerStatuses[0].lastState.terminated.message"), "form no cluster")
+	})
+	v.expect("a rollout from the last release", closedConnections)
+
+	steps := regexp.MustCompile(`ringcache-[\d.]+\.tgz`).ReplaceAllString(commands(r.t, upgradeGuide, "kubectl delete"), "ringcache-*.tgz")
+	r.run("%s %s", steps, small)
+	r.rolledOut(3)
+	v.expect("the upgrade by a stop of all", failedCalls)
+	r.run("helm test ringcache")
+}
+
+func tryRevisions(r *release) {
+	r.provide("")
+	r.install(small + " --set persistence.enabled=false --wait")
 	password := r.password()
 	v := r.visit("ringcache")
 	v.fill(20)
@@ -17,25 +38,23 @@ func tryUpgrade(r *release) {
 	}
 
 	const values = withoutVolumes + small + " --set existingSecret=ringcache"
-	for _, chart := range []string{"the last release", "this chart"} {
-		r.helm(values + " --set config.maxvalue=8mb")
-		r.await("the first new pod refuses the setting", func() bool {
-			return strings.Contains(r.field(2, ".status.containerStatuses[0].lastState.terminated.message"), "maxvalue")
-		})
-		v.expect("a misspelt setting", closedConnections)
+	r.helm(values + " --set config.maxvalue=8mb")
+	r.await("the first new pod refuses the setting", func() bool {
+		return strings.Contains(r.field(2, ".status.containerStatuses[0].lastState.terminated.message"), "maxvalue")
+	})
+	v.expect("a misspelt setting", closedConnections)
 
-		// A kubelet renews the files of a pod that changes, and otherwise only after a minute.
-		r.run("kubectl annotate pod ringcache-0 renew=files")
-		v.expect("the renewal of files", nothing)
-		r.crash(0)
-		v.expect("a crash of a pod of "+chart, aCrash)
+	// A kubelet renews the files of a pod that changes, and otherwise only after a minute.
+	r.run("kubectl annotate pod ringcache-0 renew=files")
+	v.expect("the renewal of files", nothing)
+	r.crash(0)
+	v.expect("a crash of a pod of the revision before", aCrash)
 
-		r.helm(values)
-		r.rolledOut(3)
-		v.expect("the corrected upgrade from "+chart, closedConnections)
-		if r.password() != password {
-			r.t.Fatal("the generated Secret must outlive existingSecret")
-		}
+	r.helm(values)
+	r.rolledOut(3)
+	v.expect("the corrected upgrade", closedConnections)
+	if r.password() != password {
+		r.t.Fatal("the generated Secret must outlive existingSecret")
 	}
 
 	r.paste("for pod in")

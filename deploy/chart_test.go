@@ -67,6 +67,7 @@ func TestChartInKubernetes(t *testing.T) {
 		{"volumes", tryVolumes},
 		{"stop", tryStopOfAll},
 		{"upgrade", tryUpgrade},
+		{"revisions", tryRevisions},
 		{"password", tryPassword},
 		{"late", tryLateAdmission},
 		{"pending", tryPendingPod},

@@ -306,6 +306,8 @@ func (s *site) noStartLimit() {
 	s.expect("70 crashes of the proxy, and a wrong password", 3)
 }
 
+const upgradeGuide = "../docs/operate/upgrade.md"
+
 // upgrade begins with a cluster of the last release.
 func (s *site) upgrade(earlier, deb string) {
 	app := s.machines[0]
@@ -326,13 +328,15 @@ func (s *site) upgrade(earlier, deb string) {
 	// dpkg would fail here if it had to ask about an edited file.
 	for _, m := range s.machines {
 		before := m.property(nodeUnit, "MainPID")
-		if advice := m.install(deb); !strings.Contains(advice, "run: ringcache cluster restart") || m.property(nodeUnit, "MainPID") != before {
+		if advice := m.install(deb); !strings.Contains(advice, "stop all nodes instead") || m.property(nodeUnit, "MainPID") != before {
 			s.t.Fatalf("the upgrade has restarted the node, or does not say how to:\n%s", advice)
 		}
 	}
-	for i := range s.machines {
-		s.restartNode(i)
+	app.run(commands(s.t, upgradeGuide, "cluster stop"))
+	for _, m := range s.machines {
+		m.run("while systemctl --quiet is-active ringcache; do sleep 1; done; systemctl start --no-block ringcache")
 	}
+	app.run(commands(s.t, upgradeGuide, "systemctl start"))
 	app.run("systemctl restart ringcache-proxy")
 	s.expect("the upgrade", 3)
 	app.exits(1, "ringcache cluster nodes | grep -F v0.0.1")

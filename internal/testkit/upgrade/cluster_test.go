@@ -7,12 +7,7 @@ import "testing"
 func TestClusterKeepsItsKeysThroughAJoinARestartAndACrash(t *testing.T) {
 	t.Parallel() // most of it is waiting
 
-	r := &replicated{stored{t: t, want: map[string][]byte{}}}
-	for i := range r.nodes {
-		r.addrs[i] = freeAddr(t)
-		r.dirs[i] = t.TempDir()
-	}
-
+	r := newCluster(t)
 	r.start(0, current)
 	r.start(1, current)
 	r.healthy(0, 2)
@@ -25,8 +20,8 @@ func TestClusterKeepsItsKeysThroughAJoinARestartAndACrash(t *testing.T) {
 	r.keptAll(2)
 
 	t.Log("restart")
-	r.replace(0, r.terminate, current)
+	r.replace(0, r.terminate)
 
 	t.Log("crash")
-	r.replace(1, r.crash, current)
+	r.replace(1, r.crash)
 }

@@ -1,9 +1,11 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
@@ -13,10 +15,24 @@ import (
 const logins = 60
 
 // replicated is a cluster with one replica, which keeps its copies after a crash.
-type replicated struct{ stored }
+type replicated struct {
+	stored
+	seeds string // "": all three
+}
+
+// newCluster has addresses and data directories, and no process yet.
+func newCluster(t *testing.T) *replicated {
+	r := &replicated{stored: stored{t: t, want: map[string][]byte{}}}
+	for i := range r.nodes {
+		r.addrs[i] = freeAddr(t)
+		r.dirs[i] = t.TempDir()
+	}
+
+	return r
+}
 
 func (r *replicated) start(i int, binary string) {
-	flags := []string{"--data-dir", r.dirs[i], "--seeds", strings.Join(r.addrs[:], ","), "--cluster-secret", clusterSecret,
+	flags := []string{"--data-dir", r.dirs[i], "--seeds", cmp.Or(r.seeds, strings.Join(r.addrs[:], ",")), "--cluster-secret", clusterSecret,
 		"--join-steps", "1", "--loops", "1", "--replicas", "1", "--after-crash", "keep"}
 
 	r.nodes[i] = serve(r.t, binary, r.addrs[i], flags...)
@@ -82,8 +98,8 @@ func (r *replicated) crash(i int) {
 
 func (r *replicated) terminate(i int) { must(r.t, r.nodes[i].Term(r.t.Context(), limit)) }
 
-// replace ends a node and starts it as another binary. Keys change while it is away.
-func (r *replicated) replace(i int, end func(int), binary string) {
+// replace ends a node and starts it again. Keys change while it is away.
+func (r *replicated) replace(i int, end func(int)) {
 	other := (i + 1) % len(r.nodes)
 
 	end(i)
@@ -91,7 +107,7 @@ func (r *replicated) replace(i int, end func(int), binary string) {
 	r.keptAll(other)
 	r.change(other)
 
-	r.start(i, binary)
+	r.start(i, current)
 	r.healthy(other, len(r.nodes))
 	r.check(other)
 	r.keptAll(other)

@@ -10,8 +10,8 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// One side is upgraded and taken back. Each time it owes a drop, which only its files remember.
-func TestLinkOutlastsAnUpgradeAndItsUndoing(t *testing.T) {
+// One side is upgraded while it owes a drop, which only its files remember.
+func TestLinkWithTheLastReleaseOutlastsTheUpgradeOfOneSide(t *testing.T) {
 	t.Parallel() // most of it is waiting
 
 	old := oldBinary(t)
@@ -40,18 +40,22 @@ func TestLinkOutlastsAnUpgradeAndItsUndoing(t *testing.T) {
 	eastNode, westNode := start(old, east), start(old, west)
 	cluster(t, old, east, "link", "add", "west", west, "--skip", "none")
 	cluster(t, old, west, "link", "add", "east", east, "--skip", "none")
-	for round, binary := range []string{current, old} {
-		kept, owed, back := fmt.Sprint("kept", round), fmt.Sprint("owed", round), fmt.Sprint("back", round)
-		set(west, kept)
-		set(west, owed)
-		must(t, westNode.Term(t.Context(), limit))
-		remove(east, owed)
-		must(t, eastNode.Term(t.Context(), limit))
-		eastNode, westNode = start(binary, east), start(old, west)
-		awaitDrop(west, owed)
-		holds(t, connect(t, west), map[string][]byte{kept: []byte("old")})
-		set(east, back)
-		remove(west, back)
-		awaitDrop(east, back)
-	}
+
+	set(west, "kept")
+	set(west, "owed")
+	must(t, westNode.Term(t.Context(), limit))
+	remove(east, "owed")
+	must(t, eastNode.Term(t.Context(), limit))
+
+	start(current, east)
+	start(old, west)
+	awaitDrop(west, "owed")
+	holds(t, connect(t, west), map[string][]byte{"kept": []byte("old")})
+
+	set(east, "back")
+	remove(west, "back")
+	awaitDrop(east, "back")
+
+	remove(east, "kept")
+	awaitDrop(west, "kept")
 }

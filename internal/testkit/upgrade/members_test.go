@@ -19,11 +19,6 @@ type stored struct {
 	round int
 }
 
-func (s *stored) start(i int, binary string) {
-	s.nodes[i] = serve(s.t, binary, s.addrs[i], "--data-dir", s.dirs[i], "--seeds", strings.Join(s.addrs[:], ","),
-		"--cluster-secret", clusterSecret, "--join-steps", "1", "--loops", "1")
-}
-
 func (s *stored) healthy(asked, members int) {
 	cluster(s.t, current, s.addrs[asked], "wait", "--healthy", "--nodes", fmt.Sprint(members), "--timeout", limit.String())
 }
