@@ -12,6 +12,8 @@
 #       docker compose exec $node ringcache cluster wait --replicated --nodes 3 --timeout 1h || break
 #   done
 #   docker compose up --build --no-deps --wait proxy # an older image may refuse a newer proxy.yaml
+#
+# An upgrade from 0.3.0 cannot be rolled out: see docs/operate/upgrade.md.
 name: ringcache-cluster
 
 x-node: &node

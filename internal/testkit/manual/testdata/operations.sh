@@ -75,3 +75,9 @@ run 'cluster drain'
 shows
 healthy 2
 prints '^300$' keys
+
+page docs/operate/upgrade.md
+not_run 'cluster stop --keep' 'internal/testkit/upgrade runs it on nodes of the last release'
+not_run 'systemctl start' 'it needs systemd; make try-packages runs it'
+not_run 'docker compose stop' 'it needs Docker'
+not_run 'kubectl delete' 'it needs Kubernetes; make try-chart runs it'
