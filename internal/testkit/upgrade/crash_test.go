@@ -18,6 +18,9 @@ const logins = 60
 type replicated struct {
 	stored
 	seeds string // "": all three
+
+	// defaults leaves the replicas to the release, so a cluster of 0.3.0 has none.
+	defaults bool
 }
 
 // newCluster has addresses and data directories, and no process yet.
@@ -33,7 +36,10 @@ func newCluster(t *testing.T) *replicated {
 
 func (r *replicated) start(i int, binary string) {
 	flags := []string{"--data-dir", r.dirs[i], "--seeds", cmp.Or(r.seeds, strings.Join(r.addrs[:], ",")), "--cluster-secret", clusterSecret,
-		"--join-steps", "1", "--loops", "1", "--replicas", "1", "--after-crash", "keep"}
+		"--join-steps", "1", "--loops", "1"}
+	if !r.defaults {
+		flags = append(flags, "--replicas", "1", "--after-crash", "keep")
+	}
 
 	r.nodes[i] = serve(r.t, binary, r.addrs[i], flags...)
 }

@@ -52,15 +52,23 @@ func TestUpgradeByAStopOfAllKeepsEveryKeyAndRevivesNone(t *testing.T) {
 	t.Parallel() // most of it is waiting
 
 	old := oldBinary(t)
-	for name, stop := range map[string]func(*replicated, *application){"together": stopTogether, "one by one": stopOneByOne} {
+	for name, c := range map[string]struct {
+		stop     func(*replicated, *application)
+		defaults bool
+	}{
+		"together":                      {stopTogether, false},
+		"one by one":                    {stopOneByOne, false},
+		"one by one, with the defaults": {stopOneByOne, true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			r := newCluster(t)
+			r.defaults = c.defaults
 			r.startAll(old)
 			app := r.use()
 
-			stop(r, app)
+			c.stop(r, app)
 			r.startAll(current)
 
 			r.keptAll(0)
