@@ -31,7 +31,7 @@ const (
 	maxDevNodes   = 10 // each start changes the view of every node: more take too long in one process
 	gossipOffset  = setting.GossipOffset
 	adminOffset   = 1500
-	devReady      = 15 * time.Second // after that the start has failed
+	devReady      = 2 * time.Minute // after that the start has failed; beside a build or a test run it may get a twentieth of a processor
 	devPoll       = 5 * time.Millisecond
 	maxDevPort    = setting.MaxDataPort
 	devSamples    = 10  // keys tried per node before the cluster counts as ready
@@ -243,15 +243,16 @@ func (c *devNodes) waitReady(ctx context.Context) error {
 		return err
 	}
 	defer router.Close()
-	tick := time.NewTicker(devPoll)
-	defer tick.Stop()
 	for {
+		began := time.Now()
 		err := c.ready(ctx, router)
 		if err == nil {
 			return nil
 		}
+
+		// The nodes answer in this process. On a slow machine, questions without a pause would take the time that they need.
 		select {
-		case <-tick.C:
+		case <-time.After(min(max(devPoll, 2*time.Since(began)), time.Second)):
 		case <-ctx.Done():
 			return &codedError{fmt.Errorf("%w: %w", context.Cause(ctx), err), exitStart}
 		}
