@@ -41,7 +41,7 @@ type copier struct {
 	Peer
 	mu sync.Mutex // held while its copies are written, and to take a slot from it; after the Runner's, before a shard's
 
-	heard atomic.Uint64 // see Copies.NoteHeard
+	position position
 }
 
 // Of returns the process whose content a slot holds copies of.

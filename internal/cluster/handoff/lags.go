@@ -154,19 +154,11 @@ func (b *Barrier) noteMerge(slot uint16, parts []reported, branches []reconcile.
 	}
 }
 
-// NoteHeard says that a batch of a process has been stored, and all before it.
-func (c *Copies) NoteHeard(p Peer, batch uint64) {
-	if tag := c.find(p); tag != 0 {
-		c.copierOf(tag).heard.Store(batch)
-	}
-}
-
-// heardBy is reconcile.Gap.Heard for the copies of a slot. In other states, and as a backup, they may have refused records.
+// heardBy is reconcile.Gap.Heard for the copies of a slot. As a backup, they may have refused records.
 func (b *Barrier) heardBy(slot uint16) uint64 {
-	h := b.copies.holding(slot)
-	if _, backedUp := b.backups[slot]; backedUp || (h.state != Replica && h.state != Reserve) {
+	if _, backedUp := b.backups[slot]; backedUp {
 		return 0
 	}
 
-	return b.copies.copierOf(h.sender).heard.Load()
+	return uint64(b.copies.Position(slot))
 }

@@ -94,7 +94,7 @@ func (c *coder) lag(l *Lag) {
 	list(c, &l.Keys.Words, len(c.buf)/4, c.fingerprint)
 	list(c, &l.Posted, len(c.buf)/5, func(p *Posted) {
 		c.fingerprint(&p.Fingerprint)
-		number(c, &p.Batch)
+		number(c, &p.Stamp)
 	})
 
 	unusable := (l.Keys.Coarse && len(l.Keys.Words) == 0) || (!l.Keys.Coarse && !slices.IsSorted(l.Keys.Words))

@@ -44,7 +44,7 @@ type Gap struct {
 	Mixed  bool  // and older entries from another branch have joined them
 	// Successor is the first process that has held the branch since; 0: none has passed it on yet.
 	Successor uint64
-	// Heard is the last of the holder's batches that the copies had got; 0: that is unknown. See Missed.Posted.
+	// Heard is the position of the copies among the holder's changes; 0: that is unknown. See Missed.Posted.
 	Heard uint64
 	// Withheld says that some of those come from a warm file, so that none is served.
 	Withheld bool

@@ -120,7 +120,7 @@ func sample9() *Inventory {
 	p := &r.Parts[0]
 	p.Changes.Renewals = []engine.Renewal{{Fingerprint: 1, At: 990, Deadline: 5000}, {Fingerprint: 2, At: 991, Deadline: engine.NoDeadline}}
 	p.Lags = []Lag{{Owner: 9, Holder: 6, Missed: Missed{Since: 980, Keys: KeySet{Words: []uint32{3, 4}}, Flushed: []engine.DB{2}}}}
-	p.Lags[0].Posted = []Posted{{Fingerprint: 5, Batch: 7}}
+	p.Lags[0].Posted = []Posted{{Fingerprint: 5, Stamp: 7}}
 	p.Gaps[0].Heard = 6
 	p.Remainders = append(p.Remainders,
 		Remainder{Holder: Term{7, 1}, Changed: []uint32{5}, Flushed: []engine.DB{1}, Only: []uint32{6}},

@@ -23,10 +23,10 @@ type Missed struct {
 	Whole bool
 }
 
-// Posted is the last change of a key that was sent, and the number of its batch. Those numbers only grow.
+// Posted is the last change of a key that was sent, with its stamp. Copies have it if their position is no lower.
 type Posted struct {
 	Fingerprint uint32
-	Batch       uint64
+	Stamp       uint64
 }
 
 // Len says how much room m takes in an inventory, in changed keys. Each is as long as three words of a KeySet.
@@ -36,7 +36,7 @@ func (m *Missed) Len() int { return (len(m.Keys.Words)+2)/3 + len(m.Posted) }
 func (m *Missed) By(g Gap) *Missed {
 	missed := &Missed{Since: m.Since, Keys: m.Keys.Clone(), Flushed: m.Flushed, Whole: m.Whole}
 	for _, p := range m.Posted {
-		if p.Batch > g.Heard {
+		if p.Stamp > g.Heard {
 			missed.Keys.Add(p.Fingerprint, true)
 		}
 	}

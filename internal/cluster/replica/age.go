@@ -3,11 +3,11 @@ package replica
 import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
-// That a stream is alive says little about the age of its copies: its queue may be long, or its way slow.
-// So a heartbeat is dated back to the oldest change that has not gone before it. To a receiver of an earlier
-// release, it merely seems to have waited at the sender.
+// That a stream is alive says little about the age of its copies: its log may be long, or its way slow.
+// So a heartbeat is dated back to the oldest change that has not gone before it.
 
 // currency says that the copies of a process have all of its changes before a time, in ms of this node.
 type currency struct {
@@ -15,17 +15,20 @@ type currency struct {
 	until int64
 }
 
-// sentUntil returns the time before which all changes have been sent. mu is held.
-func (t *target) sentUntil(now int64) int64 {
-	until := now
-	if q := &t.queue; q.waiting() > 0 {
-		until = min(until, q.at(q.taken).at)
+// unsentSince returns the time before which all changes have been sent. oldest is that of the follower's Backlog. mu is held.
+func (t *target) unsentSince(oldest keylog.Stamp, now int64) int64 {
+	since := now
+	if oldest != 0 {
+		since = min(since, millisOf(oldest))
+	}
+	if waiting := t.notices.waiting(); len(waiting) > 0 {
+		since = min(since, millisOf(waiting[0].stamp))
 	}
 	if t.overflow.pending() {
-		until = min(until, t.overflow.since)
+		since = min(since, millisOf(t.overflow.since))
 	}
 
-	return until
+	return since
 }
 
 // noteHeartbeat takes the date of a heartbeat. By this node's clock, that is late by as long as the quickest Batch was under way.

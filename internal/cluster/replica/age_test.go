@@ -28,7 +28,7 @@ func TestHeartbeatsDoNotVouchForChangesInTheQueue(t *testing.T) {
 			return nil, nil
 		})
 		for range 10 * copyKeys {
-			s.streams.all()[0].push(&change{kind: recordClear, at: s.from.Now()})
+			s.from.Keyspace(nil).In(1).FlushDB()
 		}
 
 		<-time.After(6 * time.Second)

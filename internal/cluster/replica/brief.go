@@ -32,20 +32,28 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 		return answer, false
 	}
 	defer in.mu.Unlock()
-	if in.peer != p || in.stream != b.Stream || b.Number != in.number+1 {
+	if in.peer != p || in.stream != b.Stream || b.Number != in.number+1 || len(in.aside.shards) > 0 {
 		return answer, false
 	}
 
-	a := arrival{in: in, late: in.late(now, b), ahead: b.buffer[b.start:]}
+	a := in.begin(now, b)
 	a.writing, a.locked = v.run.Copies().TryLock(p)
 	done = a.locked
+
+	// A takeover may come between this and Receive, so it gives up only where one cut ends and the next begins.
+	shard := -1
 	b.each(func(r record) {
-		if done && r.kind != recordAsk {
+		if done && r.isKey() && (int(r.slot&b.ShardMask) != shard) {
+			shard = int(r.slot & b.ShardMask)
 			done = a.writing.Holds(r.slot) && !longHold()
 		}
-		if done && r.kind != recordAsk {
+
+		switch {
+		case done && r.isKey():
 			v.prefetch(&a)
 			v.changeCopies(&a, &r)
+		case done && (r.kind == recordCut):
+			v.advanceShard(&a, b, &r)
 		}
 	})
 	v.unlock(&a)

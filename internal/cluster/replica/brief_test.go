@@ -62,8 +62,8 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 			b := new(Batch).reset(0)
 			b.Stream = 1
 			b.Number = 2
-			b.steady = true
-			b.add(recordSet, 5, 0, []byte("k"), []byte("v"))
+			b.ShardMask = 15
+			b.add(recordPut, 5, 0, []byte("k"), []byte("v"))
 			change(b)
 			var w resp.Writer
 			done := s.receiver.ServeBrief(s.owner.ID, s.args(b), &w, func() bool { return script })
@@ -78,9 +78,10 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 			"a heartbeat":      func(b *Batch) { b.buffer = b.buffer[:b.start] },
 			"no value":         func(b *Batch) { b.buffer = b.buffer[:len(b.buffer)-1] },
 			"a reset":          func(b *Batch) { b.add(recordReset, 6, resetFirst) },
-			"a flush":          func(b *Batch) { b.add(recordDrop, 5, 0, dbkey.Whole(1)) },
+			"a flush":          func(b *Batch) { b.add(recordClear, 5, 0, dbkey.Whole(1)) },
+			"an open shard":    func(b *Batch) { b.add(recordOpen, 5, 0) },
 			"a slot not taken": func(b *Batch) { b.add(recordDelete, 6, 0, []byte("k")) },
-			"many bytes":       func(b *Batch) { b.add(recordSet, 5, 0, []byte("l"), make([]byte, briefBytes)) },
+			"many bytes":       func(b *Batch) { b.add(recordPut, 5, 0, []byte("l"), make([]byte, briefBytes)) },
 			"many keys": func(b *Batch) {
 				for i := range briefRecords {
 					b.add(recordDelete, 5, 0, []byte{'d', byte(i)})
@@ -121,7 +122,7 @@ func TestStoringACopyWokeTheSender(t *testing.T) {
 		err := tx.SetReplica([]byte("k"), 0, []byte("v"), 0)
 		tx.Unlock()
 		if err != nil || s.streams.gathering.Load() {
-			t.Errorf("the feed has the change, or: %v", err)
+			t.Errorf("a follower has the change, or: %v", err)
 		}
 	})
 }

@@ -8,26 +8,25 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
-func randomBatch(r *rand.Rand, steady bool) *Batch {
+func randomBatch(r *rand.Rand) *Batch {
 	b := new(Batch).reset(r.Int64())
 	b.Stream = r.Uint64()
 	b.Number = r.Uint64()
 	b.Sum = r.Uint64()
-	b.steady = steady
-	b.usage = true
+	b.Position = keylog.Stamp(r.Int64())
+	b.ShardMask = 1<<r.IntN(9) - 1
 
-	const kinds = "RECSDHPGXFJMA"
+	const kinds = "RECDHPGBYQFJMA"
 	for range r.IntN(20) {
 		next := record{kind: kinds[r.IntN(len(kinds))], slot: uint16(r.IntN(handoff.MaxSlots)), ttl: r.Int64() >> r.IntN(64)}
 		next.key = bytes.Repeat([]byte{byte(r.Int())}, r.IntN(200))
 		next.value = bytes.Repeat([]byte("\r\n"), r.IntN(200))
 		next.heat = engine.Heat(r.Int())
 		next.why = why(r.IntN(3))
-		if next.kind != recordSet {
-			next.typ = engine.Type(r.IntN(engine.MaxTypes))
-		}
+		next.typ = engine.Type(r.IntN(engine.MaxTypes))
 		b.append(&next)
 	}
 
@@ -35,7 +34,7 @@ func randomBatch(r *rand.Rand, steady bool) *Batch {
 }
 
 func describe(b *Batch) string {
-	text := fmt.Sprintln(b.Stream, b.Number, b.Sent, b.Sum, b.Len())
+	text := fmt.Sprintln(b.Stream, b.Number, b.Sent, b.Sum, b.Position, b.ShardMask, b.Len())
 	b.each(func(r record) { text += fmt.Sprintln(r) })
 
 	return text
@@ -49,11 +48,11 @@ func arrives(b *Batch, args [][]byte) bool {
 	return err == nil && wellFormed
 }
 
-func TestBatchesSurviveBothCommands(t *testing.T) {
+func TestBatchesSurviveTheWire(t *testing.T) {
 	s := &streamTest{tb: t}
 	r := rand.New(rand.NewPCG(1, 1))
-	for i := range 300 {
-		sent := randomBatch(r, i%2 == 0)
+	for range 300 {
+		sent := randomBatch(r)
 		args := s.args(sent)
 		var got Batch
 		if !arrives(&got, args) || describe(&got) != describe(sent) {
@@ -70,24 +69,37 @@ func TestBatchesSurviveBothCommands(t *testing.T) {
 	}
 }
 
+func TestHugeValueIsDividedAmongArguments(t *testing.T) {
+	sent := new(Batch).reset(1)
+	value := bytes.Repeat([]byte("0123456"), maxPart/5)
+	sent.add(recordPut, 5, 0, []byte("k"), value)
+
+	var got Batch
+	args := (&streamTest{tb: t}).args(sent)
+	if !arrives(&got, args) || (len(args) != 3) || (len(args[1]) > maxPart) || !bytes.HasSuffix(got.buffer, value) {
+		t.Errorf("it takes %d arguments, and %d records arrive; want 3, and the value", len(args), got.Len())
+	}
+}
+
 // TestCopyBatch: a batch that makes no sense changes nothing.
 func TestCopyBatch(t *testing.T) {
-	const heads = commandFields - 1
-	for name, change := range map[string]func(args *[][]byte){
-		"half a record":   func(a *[][]byte) { (*a)[heads] = (*a)[heads][1:] },
-		"unknown kind":    func(a *[][]byte) { (*a)[heads][headBytes] = '?' },
-		"too high a slot": func(a *[][]byte) { (*a)[heads][headBytes+1] = 0xff },
-		"negative TTL":    func(a *[][]byte) { (*a)[heads][headBytes+3] = 0xff },
-		"no value":        func(a *[][]byte) { *a = (*a)[:len(*a)-1] },
-		"one too many":    func(a *[][]byte) { *a = append(*a, []byte("x")) },
+	for name, change := range map[string]func(b *Batch){
+		"half a record":       func(b *Batch) { b.buffer = b.buffer[:b.start+2] },
+		"unknown kind":        func(b *Batch) { b.buffer[b.start] = '?' },
+		"too high a slot":     func(b *Batch) { b.add(recordEnd, handoff.MaxSlots, 0) },
+		"negative TTL":        func(b *Batch) { b.add(recordPut, 5, -1, []byte("k"), []byte("v")) },
+		"no value":            func(b *Batch) { b.buffer = b.buffer[:len(b.buffer)-1] },
+		"one byte too many":   func(b *Batch) { b.buffer = append(b.buffer, 'x') },
+		"a negative position": func(b *Batch) { b.Position = -1 },
+		"no mask of shards":   func(b *Batch) { b.ShardMask = 5 },
+		"too many shards":     func(b *Batch) { b.ShardMask = 2*handoff.MaxSlots - 1 },
 	} {
-		b := &Batch{}
+		b := new(Batch).reset(1)
 		b.add(recordReset, 5, 0)
-		b.add(recordSet, 5, 0, []byte("k"), []byte("v"))
+		b.add(recordPut, 5, 0, []byte("k"), []byte("v"))
+		change(b)
 
-		args := (&streamTest{tb: t}).args(b)
-		change(&args)
-		if arrives(new(Batch), args) {
+		if arrives(new(Batch), (&streamTest{tb: t}).args(b)) {
 			t.Errorf("a Batch with %s is taken", name)
 		}
 	}
@@ -96,7 +108,7 @@ func TestCopyBatch(t *testing.T) {
 func FuzzPackedBatch(f *testing.F) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 4 {
-		f.Add((&streamTest{tb: f}).args(randomBatch(r, true))[1])
+		f.Add((&streamTest{tb: f}).args(randomBatch(r))[1])
 	}
 
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -105,7 +117,7 @@ func FuzzPackedBatch(f *testing.F) {
 			return
 		}
 
-		again := Batch{Stream: b.Stream, Number: b.Number, Sent: b.Sent, Sum: b.Sum}
+		again := Batch{Stream: b.Stream, Number: b.Number, Sent: b.Sent, Sum: b.Sum, Position: b.Position, ShardMask: b.ShardMask}
 		b.each(func(r record) {
 			again.append(&r)
 			parseProof(r.value)

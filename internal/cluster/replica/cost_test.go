@@ -185,7 +185,16 @@ func TestFewReadsHadAllKeysWalkedEveryTenSeconds(t *testing.T) {
 		s.store("hot", 100, strings.Repeat("v", 150))
 		s.plan()
 		s.wait(1)
-		s.store("cold", 12_000, strings.Repeat("v", 150))
+
+		// In one burst they would arrive shard by shard, and displace the copies of the first shards only.
+		for i := range 12_000 {
+			if err := s.from.Set(uint16(i%jobSlots), fmt.Append(nil, "cold", i), bytes.Repeat([]byte("v"), 150), 0); err != nil {
+				t.Fatal(err)
+			}
+			if i%100 == 0 {
+				time.Sleep(2 * gatherFor)
+			}
+		}
 		s.streams.Wait(t.Context(), 1, Mark{})
 
 		// A walk notes at how many hits it began.

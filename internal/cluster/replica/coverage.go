@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // WAIT speaks for all slots of the node, and asks again at each acknowledgement. So it counts holders by whole sets of slots.
@@ -72,8 +73,8 @@ func (c *coverage) fewest(slots *handoff.Set, sets *placeSets) int {
 	return 2
 }
 
-// copies is the result of Wait for what was queued up to the goals.
-func (s *Streams) copies(goals map[*target]uint64, since Mark) (arrived, stored int) {
+// copies is the result of Wait for the changes up to the goals.
+func (s *Streams) copies(goals map[*target]keylog.Stamp, since Mark) (arrived, stored int) {
 	p := s.plan.Load()
 	sets := p.placeSets()
 

@@ -5,5 +5,5 @@
 // content of a slot (handoff does), and it never delays a write.
 //
 // Streams and Receiver are safe for concurrent use. The lock order is handoff.Runner,
-// Streams, engine shard, the queue of a receiver.
+// Streams, engine shard, target.mu.
 package replica

@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
-// Imported entries are copied like writes, but come faster. They would overflow the queues, so the import waits for them.
+// Imported entries are copied like writes, but come faster. They would overflow the logs, so the import waits for them.
 
 const (
-	// A queue has no room for imports above this length, or this age in ms: clients' writes wait behind them.
-	importQueue = 4 * copyKeys
-	importLag   = 50
+	// A log has no room for imports above this length, or this age in ms: clients' writes wait behind them.
+	importBacklog = 4 * copyKeys
+	importLag     = 50
 )
 
-// AwaitRoom waits until all queues are short. A slow receiver gets no more time than patience.
+// AwaitRoom waits until all logs are short. A slow receiver gets no more time than patience.
 func (s *Streams) AwaitRoom(ctx context.Context, patience time.Duration) {
 	end := time.Now().Add(patience)
 	for {
@@ -29,14 +30,10 @@ func (s *Streams) AwaitRoom(ctx context.Context, patience time.Duration) {
 }
 
 func (t *target) backlogged() bool {
-	now := t.s.eng.Now()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	q := &t.queue
-	if q.waiting() == 0 {
+	waiting, oldest := t.follower.Backlog()
+	if waiting == 0 {
 		return false
 	}
 
-	return q.waiting() > importQueue || q.exceeds(full/4) || now-q.at(q.taken).at > importLag
+	return (waiting > importBacklog) || (t.follower.Weight() > keylog.MaxWaiting/4) || (t.s.eng.Now()-millisOf(oldest) > importLag)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 const (
@@ -28,20 +29,18 @@ const (
 	slowTakerWait = timing.Answer + timing.Slow
 )
 
-// FinalSync implements handoff.Syncer: it puts all changes into the queue, of which those that
-// were not acknowledged tell what is behind.
+// FinalSync implements handoff.Syncer: the changes that were not acknowledged tell what is behind.
 func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.Set, lagging []handoff.SlotKey) {
-	// While mu is held the plan stays, so every change up to now finds its queue.
+	// While mu is held the plan stays.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.targets[p]
-	if t == nil || s.closed || s.feeds.Load() == nil {
+	if t == nil || !s.routed.Load() {
 		return exact, nil
 	}
 	var largest int64
 	slots.Each(func(slot uint16) { largest = max(largest, s.eng.SlotStats(slot).Keys) })
 
-	s.drainAll()
 	t.kick.Notify()
 	return t.finalSync(slots, int(min(max(largest/largeSlot, 1), mostLaggingFactor)))
 }
@@ -50,20 +49,33 @@ func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.S
 // becomes of them.
 func (t *target) finalSync(slots *handoff.Set, factor int) (exact handoff.Set, lagging []handoff.SlotKey) {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	exact = t.slots[copyFills].And(*slots).Without(t.overflow.pendingSlots())
+	exact = t.slots[copyFills].And(*slots)
+	t.mu.Unlock()
+
 	bytes := 0
-	for c := range t.queue.from(t.queue.acked) {
+	t.s.eng.EachUnconfirmed(t.follower, func(r keylog.Record, _ bool) {
 		switch {
-		case !exact.Has(c.slot), c.kind == recordRank:
-		case c.kind != recordSet, len(lagging) >= factor*maxLaggingKeys, bytes+len(c.key) > factor*maxLaggingBytes:
-			exact.Remove(c.slot)
+		case !exact.Has(r.Slot):
+		case r.Flags&keylog.Flush != 0, len(lagging) >= factor*maxLaggingKeys, bytes+len(r.Name) > factor*maxLaggingBytes:
+			exact.Remove(r.Slot)
 		default:
-			lagging = append(lagging, handoff.SlotKey{Slot: c.slot, Key: slices.Clone(c.key)})
-			bytes += len(c.key)
+			lagging = append(lagging, handoff.SlotKey{Slot: r.Slot, Key: slices.Clone(r.Name)})
+			bytes += len(r.Name)
+		}
+	})
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	// The receiver may have refused a slot meanwhile.
+	exact = exact.And(t.slots[copyFills].Set).Without(t.overflow.pendingSlots())
+	for _, n := range t.notices.list {
+		if n.kind != recordRank {
+			exact.Remove(n.slot)
 		}
 	}
 	t.setAll(exact, copyInSync)
+
 	return exact, lagging
 }
 
@@ -78,12 +90,12 @@ func (s *Streams) StillLagging(p handoff.Peer, lagging []handoff.SlotKey) []hand
 	}
 
 	t := targets[i]
-	before, _ := t.positions()
+	_, before, _ := t.positions()
 	goal := t.hurry()
 
 	arrived := s.awaitAcknowledged(t, goal, laggingWait)
-	acked, sent := t.positions()
-	backlogged := (acked > before) && (sent < goal)
+	_, confirmed, sent := t.positions()
+	backlogged := (confirmed > before) && (sent < goal)
 	if !arrived && !backlogged {
 		arrived = s.awaitAcknowledged(t, goal, slowTakerWait-laggingWait)
 	}
@@ -91,27 +103,27 @@ func (s *Streams) StillLagging(p handoff.Peer, lagging []handoff.SlotKey) []hand
 		return lagging
 	}
 
-	// A stream that restarts gives its queue up, and with it the slots that are in sync.
+	// A stream that restarts gives its changes up, and with it the slots that are in sync.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	return slices.DeleteFunc(lagging, func(k handoff.SlotKey) bool { return t.slots.of(k.Slot) == copyInSync })
 }
 
-func (s *Streams) awaitAcknowledged(t *target, position uint64, limit time.Duration) bool {
+func (s *Streams) awaitAcknowledged(t *target, position keylog.Stamp, limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(t.ctx, limit)
 	defer cancel()
 
 	return await.Until(ctx, s.moved.Changed, func() bool {
-		acked, _ := t.positions()
+		acked, _, _ := t.positions()
 		return acked >= position
 	})
 }
 
-// positions returns how far the changes in the queue are acknowledged, and sent.
-func (t *target) positions() (acked, sent uint64) {
+// positions returns the fields of the same names.
+func (t *target) positions() (acknowledged keylog.Stamp, confirmed uint64, sentUntil keylog.Stamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return t.queue.acked, t.queue.taken
+	return t.acknowledged, t.confirmed, t.sentUntil
 }

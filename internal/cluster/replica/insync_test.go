@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // hold makes calls wait until the channel that it returns is closed.
@@ -43,8 +44,8 @@ func TestFinalSyncTellsWhatIsBehind(t *testing.T) {
 			m.write(slot, "k", "2")
 			<-time.After(20 * time.Millisecond)
 		}, true, "[]"},
-		{"in the feed", func(m *moveTest) { m.write(slot, "k", "2") }, true, "[k]"},
-		{"under way, and in the queue", func(m *moveTest) {
+		{"in the log", func(m *moveTest) { m.write(slot, "k", "2") }, true, "[k]"},
+		{"under way, and in the log", func(m *moveTest) {
 			gate := m.hold()
 			m.write(slot, "k", "2")
 			<-time.After(20 * time.Millisecond)
@@ -61,12 +62,11 @@ func TestFinalSyncTellsWhatIsBehind(t *testing.T) {
 			<-time.After(20 * time.Millisecond)
 			m.same()
 		}, true, "[]"},
-		{"left out of a full queue", func(m *moveTest) {
-			for i := range maxQueue {
+		{"left out of a full log", func(m *moveTest) {
+			for i := range keylog.MaxWaiting + 100 {
 				m.write(slot+1, fmt.Sprint("x", i), "2")
 				m.write(slot+1, fmt.Sprint("x", i), "3")
 			}
-			m.streams.drainAll()
 			m.write(slot, "k", "2")
 		}, false, "[]"},
 		{"flushed", func(m *moveTest) { m.from.Flush() }, false, "[]"},
@@ -183,7 +183,7 @@ func TestAgreementNamesOnlyKeysThatCannotArriveInTime(t *testing.T) {
 				m.write(slot, "deleted", "1")
 				time.Sleep(200 * time.Millisecond)
 
-				// Both changes are still in the engine's feed at the final sync.
+				// Both changes are still in the engine's log at the final sync.
 				c.fault(m)
 				m.write(slot, "written", "2")
 				_, _ = m.from.Delete(slot, []byte("deleted"))

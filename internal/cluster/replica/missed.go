@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // While this node is frozen or cut off, its copies take over, and clients renew their TTLs. Afterwards such a copy may
@@ -18,8 +19,9 @@ import (
 // a slot end, it remembers the changes that were never acknowledged, also those that an overflow has left out.
 
 const (
-	// feedLag is for how many ms a change may be in the engine's feed before it reaches a queue.
-	feedLag = 1000
+	// unloggedFor is for how many ms before the end of some copies their changes may not have been logged. A new
+	// plan counts for writers before its receivers hear of it.
+	unloggedFor = 1000
 	// maxEnded bounds what is remembered. The oldest ends make room for new ones.
 	maxEnded = 2 * engine.Slots
 	// Keys are worth a walk over what is remembered once they take heavyBytes, and then once in pruneEvery ms.
@@ -47,10 +49,10 @@ type missedChanges struct {
 
 type endedCopies struct {
 	reconcile.Missed
-	posted map[uint32]uint64 // in place of Posted
-	fed    uint64            // the position in the queue from which Batches have left the slot out
-	at     int64             // ms
-	merged bool              // from then on, the change log knows more than the feed: see Merged
+	posted map[uint32]keylog.Stamp // in place of Posted
+	at     int64                   // ms
+	stamp  keylog.Stamp            // the same moment
+	merged bool                    // from then on, the change log knows more than the receiver's: see Merged
 }
 
 // postedBytes is about what a key takes in endedCopies.posted.
@@ -60,17 +62,18 @@ func (e *endedCopies) bytes() int64 { return int64(e.Keys.Bytes() + len(e.posted
 
 // end notes that the copies of a slot get no more changes. state is their last one, and since is
 // reconcile.Missed.Since. t.mu is held.
-func (m *missedChanges) end(t *target, slot uint16, state slotCopy, since, now int64) {
+func (m *missedChanges) end(t *target, slot uint16, state slotCopy, since int64, stamp keylog.Stamp) {
 	h := t.holding(slot)
+	now := millisOf(stamp)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	// Most copies end because slots move in good order, and nobody ever asks about those.
-	if len(m.ended) >= maxEnded/2 && now-m.pruned > feedLag {
+	if len(m.ended) >= maxEnded/2 && now-m.pruned > unloggedFor {
 		m.pruneLocked(now, reconcile.FadeFor.Milliseconds())
 	}
-	if len(m.ended) >= maxEnded && now-m.crowded > feedLag {
+	if len(m.ended) >= maxEnded && now-m.crowded > unloggedFor {
 		m.makeRoom(now)
 	}
 
@@ -79,7 +82,7 @@ func (m *missedChanges) end(t *target, slot uint16, state slotCopy, since, now i
 		m.holders = map[uint64]int{}
 	}
 	if m.ended[h] == nil && len(m.ended) < maxEnded {
-		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since, Whole: t.hasWhole(slot, state)}, fed: t.carriedUntil(), at: now}
+		m.ended[h] = &endedCopies{Missed: reconcile.Missed{Since: since, Whole: t.hasWhole(slot, state)}, at: now, stamp: stamp}
 		m.holders[h.process]++
 	}
 }
@@ -87,7 +90,7 @@ func (m *missedChanges) end(t *target, slot uint16, state slotCopy, since, now i
 // makeRoom forgets the oldest ends. A few restarts of other members fill the table with processes that will never
 // take over, and without the newest ends this node's return would cost the sessions that were renewed in its absence.
 func (m *missedChanges) makeRoom(now int64) {
-	for age := reconcile.FadeFor.Milliseconds() / 2; age >= feedLag && len(m.ended) > maxEnded*3/4; age /= 2 {
+	for age := reconcile.FadeFor.Milliseconds() / 2; age >= unloggedFor && len(m.ended) > maxEnded*3/4; age /= 2 {
 		m.pruneLocked(now, age)
 	}
 
@@ -152,31 +155,33 @@ func (m *missedChanges) forgetLocked(h holding) {
 	}
 }
 
-// add notes a change that a receiver may not get, if its copies of that slot have ended. position is that in the
-// queue, or unsent. t.mu is held.
-func (m *missedChanges) add(t *target, c *change, position uint64) {
-	if !c.outdates() {
+// add notes a change that a receiver has not acknowledged, if its copies of that slot have ended since.
+// sent says that it may have arrived all the same.
+func (m *missedChanges) add(t *target, r keylog.Record, sent bool) {
+	if r.Flags&keylog.Outdates == 0 {
 		return
 	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	missed := m.ended[t.holding(c.slot)]
-	if missed == nil || c.at > missed.at+feedLag || missed.merged { // the change log has the later ones
+	missed := m.ended[t.holding(r.Slot)]
+	if (missed == nil) || (r.First > missed.stamp) || missed.merged { // the change log has the later ones
 		return
 	}
 
 	before := missed.bytes()
-	switch db, _ := dbkey.Split(c.key); {
-	case c.kind == recordSet && position < missed.fed:
+	isKey := r.Flags&keylog.Flush == 0
+	switch db, _ := dbkey.Split(r.Name); {
+	case isKey && sent:
 		if missed.posted == nil {
-			missed.posted = map[uint32]uint64{}
+			missed.posted = map[uint32]keylog.Stamp{}
 		}
-		missed.posted[engine.Fingerprint(c.key)] = t.batchAt(position)
-	case c.kind == recordSet:
-		missed.Keys.Add(engine.Fingerprint(c.key), m.bytes < t.s.mostOutdatedBytes())
-	case !dbkey.IsWhole(c.key):
+		fingerprint := engine.Fingerprint(r.Name)
+		missed.posted[fingerprint] = max(missed.posted[fingerprint], r.Last)
+	case isKey:
+		missed.Keys.Add(engine.Fingerprint(r.Name), m.bytes < t.s.mostOutdatedBytes())
+	case !dbkey.IsWhole(r.Name):
 		missed.Keys = reconcile.AllKeys()
 	case !slices.Contains(missed.Flushed, db):
 		missed.Flushed = append(missed.Flushed, db)
@@ -184,7 +189,7 @@ func (m *missedChanges) add(t *target, c *change, position uint64) {
 	m.bytes += missed.bytes() - before
 }
 
-// addOverflow notes the changes of a slot that had no room in the queue. t.mu is held.
+// addOverflow notes the changes of a slot that had no room in the log. t.mu is held.
 func (m *missedChanges) addOverflow(t *target, slot uint16) {
 	for _, keys := range [...]*outdatedKeys{t.overflow.keys[slot], t.overflow.sent[slot]} {
 		if keys != nil {
@@ -211,11 +216,9 @@ func (m *missedChanges) addKeys(h holding, keys reconcile.KeySet, mostBytes int6
 	m.bytes += int64(missed.Keys.Bytes() - before)
 }
 
-// addQueue notes the changes that a receiver has not acknowledged. t.mu is held.
-func (m *missedChanges) addQueue(t *target) {
-	for position := t.queue.acked; position < t.queue.end(); position++ {
-		m.add(t, new(t.queue.at(position)), position)
-	}
+// addLogs notes the changes that a receiver has not acknowledged. No lock of a shard may be held, nor t.mu.
+func (m *missedChanges) addLogs(t *target) {
+	t.s.eng.EachUnconfirmed(t.follower, func(r keylog.Record, taken bool) { m.add(t, r, taken) })
 }
 
 // addLags appends what is known of some slots to their lags, which then lack only their Owner. An inventory takes
@@ -239,16 +242,11 @@ func (m *missedChanges) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.
 
 func (e *endedCopies) clone() reconcile.Missed {
 	missed := reconcile.Missed{Since: e.Since, Keys: e.Keys.Clone(), Flushed: slices.Clone(e.Flushed), Whole: e.Whole}
-	for fingerprint, batch := range e.posted {
-		missed.Posted = append(missed.Posted, reconcile.Posted{Fingerprint: fingerprint, Batch: batch})
+	for fingerprint, stamp := range e.posted {
+		missed.Posted = append(missed.Posted, reconcile.Posted{Fingerprint: fingerprint, Stamp: uint64(stamp)})
 	}
 
 	return missed
-}
-
-// outdates tells whether copies that lack c have an old value.
-func (c *change) outdates() bool {
-	return c.kind == recordClear || (c.kind == recordSet && !c.sameValue)
 }
 
 func (t *target) holding(slot uint16) holding { return holding{t.peer.Process(), slot} }
@@ -259,15 +257,15 @@ func (t *target) noteState(slot uint16, from, to slotCopy) {
 	case (t.s.eng.Sharding == ring.Unsharded) && (slot != 0): // it has no keys, and would take the place of the one that has
 	case from >= copyFills && to < copyFills:
 		now := t.s.eng.Now()
-		unqueued := now - feedLag
-		if to == copyInSync { // a final sync has emptied the feed, and the slot is not served any more
-			unqueued = now + 1
+		unlogged := now - unloggedFor
+		if to == copyInSync { // the slot is not served any more
+			unlogged = now + 1
 		}
-		if (to == copyPassing) && !t.s.eng.Serving(slot) { // so has the plan, after the slot was given up
-			unqueued = now
+		if (to == copyPassing) && !t.s.eng.Serving(slot) { // nor is this one, since before the plan
+			unlogged = now
 		}
 
-		t.s.missed.end(t, slot, from, t.unqueuedSince(slot, from, unqueued), now)
+		t.s.missed.end(t, slot, from, t.unloggedSince(slot, from, unlogged), t.s.stamp())
 		t.s.missed.addOverflow(t, slot)
 		t.ending = true
 	case from < copyFills && to >= copyFills:
@@ -282,9 +280,9 @@ func (t *target) hasWhole(slot uint16, state slotCopy) bool {
 	return counted && (state == copyFull) && !t.partial.Has(slot) && !t.unsettled.Has(slot)
 }
 
-// unqueuedSince is reconcile.Missed.Since, which as a rule is usual. But a reserve keeps its older values
+// unloggedSince is reconcile.Missed.Since, which as a rule is usual. But a reserve keeps its older values
 // until the refill has compared them. mu is held.
-func (t *target) unqueuedSince(slot uint16, state slotCopy, usual int64) int64 {
+func (t *target) unloggedSince(slot uint16, state slotCopy, usual int64) int64 {
 	if state == copyMends && t.unsettled.Has(slot) {
 		return 1
 	}
@@ -292,11 +290,20 @@ func (t *target) unqueuedSince(slot uint16, state slotCopy, usual int64) int64 {
 	return usual
 }
 
-// noteMissed has to follow the end of any copies before changes leave the queue. mu is held.
+// noteMissed has to follow the end of any copies before the receiver's next answer frees their records, and before
+// anybody asks. No lock of a shard may be held, nor mu.
 func (t *target) noteMissed() {
-	if t.ending {
-		t.ending = false
-		t.s.missed.addQueue(t)
+	// Whoever finds ending cleared must also find the work done.
+	t.noting.Lock()
+	defer t.noting.Unlock()
+
+	t.mu.Lock()
+	ending := t.ending
+	t.ending = false
+	t.mu.Unlock()
+
+	if ending {
+		t.s.missed.addLogs(t)
 	}
 }
 
@@ -305,17 +312,16 @@ func (t *target) abandon() {
 	t.cancel()
 
 	t.mu.Lock()
-	defer t.mu.Unlock()
-
 	t.setAll(t.slots[copyPassing].Set, copyNone)
-	t.noteMissed()
 	t.forgetOverflow()
+	t.mu.Unlock()
+
+	t.noteMissed()
 }
 
 // Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.
 // It is for a process whose copies have taken over, so they have ended if this node has not noticed yet.
 func (s *Streams) Missed(process uint64, slot uint16) *reconcile.Missed {
-	s.drainSlot(slot)
 	targets := s.all()
 	if i := slices.IndexFunc(targets, func(t *target) bool { return t.peer.Process() == process }); i >= 0 {
 		targets[i].noteTakeover(slot)
@@ -344,16 +350,12 @@ func (s *Streams) Merged(slot uint16, first int64, replaced bool) {
 		return
 	}
 
-	s.drainSlot(slot)
 	for _, t := range s.all() {
 		if replaced {
 			t.noteTakeover(slot)
-			continue
+		} else {
+			t.noteMissed()
 		}
-
-		t.mu.Lock()
-		t.noteMissed()
-		t.mu.Unlock()
 	}
 
 	for missed := range s.missed.ofSlot(slot) {
@@ -367,50 +369,49 @@ func (s *Streams) Merged(slot uint16, first int64, replaced bool) {
 // which ends its copies of all slots.
 func (t *target) noteTakeover(slot uint16) {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-
 	if t.slots[copyFills].Has(slot) {
 		t.slots[copyFills].Each(t.resyncLocked)
 	}
+	t.mu.Unlock()
+
 	t.noteMissed()
 }
 
 // Lags is Missed for all holders of slots that this node has ceased to serve, and that another process will merge.
 // Nobody knows yet whether their copies have taken over, so it ends none.
 func (s *Streams) Lags(slots *handoff.Set) map[uint16][]reconcile.Lag {
-	// While mu is held the plan stays, so every change up to now finds its queue.
+	// While mu is held the plan stays.
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.drainAll()
 
-	// Unless a flush came first, only the change log has heard of what followed the end of the feeds.
-	var unqueued int64
+	// Unless a flush came first, only the change log has heard of what followed Close.
+	var unlogged int64
 	if s.closed && !s.final.Load() {
-		unqueued = s.closedAt - feedLag
+		unlogged = s.closedAt - unloggedFor
 	}
 
 	lags := map[uint16][]reconcile.Lag{}
 	for _, t := range s.targets {
-		t.addLags(lags, slots, unqueued)
+		t.addLags(lags, slots, unlogged)
 	}
 	s.missed.addLags(lags, slots)
 
 	return lags
 }
 
-// addLags is for the copies that have not ended. unqueued is their usual reconcile.Missed.Since.
-func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set, unqueued int64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.noteMissed()
-
+// addLags is for the copies that have not ended. unlogged is their usual reconcile.Missed.Since.
+func (t *target) addLags(lags map[uint16][]reconcile.Lag, slots *handoff.Set, unlogged int64) {
 	var fed missedChanges
-	now := t.s.eng.Now()
+	stamp := t.s.stamp()
+
+	t.mu.Lock()
 	for slot := range t.slots[copyFills].And(*slots).All() {
-		fed.end(t, slot, t.slots.of(slot), t.unqueuedSince(slot, t.slots.of(slot), unqueued), now)
+		fed.end(t, slot, t.slots.of(slot), t.unloggedSince(slot, t.slots.of(slot), unlogged), stamp)
 		fed.addOverflow(t, slot)
 	}
+	t.mu.Unlock()
 
-	fed.addQueue(t)
+	t.noteMissed()
+	fed.addLogs(t)
 	fed.addLags(lags, slots)
 }

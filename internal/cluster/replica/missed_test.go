@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 var holderOfTest = handoff.Peer{ID: nodeID(0), Boot: 1}.Process()
@@ -95,19 +96,38 @@ func TestExpiryOrOverflowOutdatedTheWrongCopies(t *testing.T) {
 
 func TestRenewedCopyUndidAFlushThatItHadMissed(t *testing.T) {
 	for name, ask := range bothWaysToAsk {
+		// Asking may end the copies, so each flush has a stream of its own.
+		afterSilence := func(t *testing.T) *streamTest {
+			s := newSharingTest(t, StreamOptions{}, 0.25)
+			s.store("login", 1000, "v")
+			s.plan()
+			s.wait(1)
+			s.setFault(away)
+
+			return s
+		}
+
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newSharingTest(t, StreamOptions{}, 0.25)
+				s := afterSilence(t)
 				defer s.close()
-				s.store("login", 1000, "v")
-				s.plan()
-				s.wait(1)
-				s.setFault(away)
 
 				s.from.Keyspace(nil).In(3).FlushDB()
 				if of := ask(s); !slices.Equal(of(0).Flushed, []engine.DB{3}) || missed(of, "login", 1000) != 0 {
 					t.Errorf("after a flush of another database: %+v", of(0))
 				}
+
+				flushed := s.from.Now()
+				s.from.Flush()
+				of := ask(s)
+				if byTime := (of(0).Since != 0) && (of(0).Since <= flushed); !byTime && (missed(of, "login", 1000) != 1000) {
+					t.Errorf("a further flush at %d counts neither by its time nor by its keys: %+v", flushed, of(0))
+				}
+			})
+
+			synctest.Test(t, func(t *testing.T) {
+				s := afterSilence(t)
+				defer s.close()
 
 				s.from.Flush()
 				if n := missed(ask(s), "login", 1000); n != 1000 {
@@ -171,7 +191,7 @@ func TestEarlierRestartsLeftNoRoomForWhatCopiesHadMissed(t *testing.T) {
 	for boot := range uint64(6) {
 		holder := &target{peer: handoff.Peer{ID: nodeID(0), Boot: boot}}
 		for slot := range uint16(engine.Slots / 2) {
-			m.end(holder, slot, copyFull, now, now)
+			m.end(holder, slot, copyFull, now, keylog.Stamp(now)*keylog.StampsPerMilli)
 		}
 
 		if known := m.holders[holder.peer.Process()]; known != engine.Slots/2 || len(m.ended) > maxEnded {
@@ -186,7 +206,7 @@ func TestLagOfTheLatestHolderFitsIntoAnInventory(t *testing.T) {
 	var latest uint64
 	for boot := range int64(100) {
 		holder := &target{peer: handoff.Peer{ID: nodeID(0), Boot: uint64(boot)}}
-		m.end(holder, 0, copyFull, boot, boot)
+		m.end(holder, 0, copyFull, boot, keylog.Stamp(boot)*keylog.StampsPerMilli)
 		latest = holder.peer.Process()
 	}
 
@@ -212,7 +232,7 @@ func TestCopiesOfASlotThatIsGivenAwayHaveItsAcknowledgedChanges(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		s.from.SetServing(0, false)
 		s.streams.Plan(Placement{
-			Members: []Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0", Measures: true, Steady: true}, {Peer: s.owner}, {}},
+			Members: []Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}, {Peer: s.owner}, {}},
 			Self:    1,
 			Want:    1,
 			Serving: s.from.Serving,

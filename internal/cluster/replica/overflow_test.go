@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 const jobSlots = 500
@@ -45,10 +46,10 @@ func (s *streamTest) overflow() {
 	s.wait(1)
 
 	s.setFault(away)
-	s.store("job", maxQueue+3*burstKeys, "1")
-	s.store("job", maxQueue+3*burstKeys, "2")
+	s.store("job", keylog.MaxWaiting+3*burstKeys, "1")
+	s.store("job", keylog.MaxWaiting+3*burstKeys, "2")
 	<-time.After(400 * time.Millisecond)
-	s.store("job", maxQueue+3*burstKeys, "3")
+	s.store("job", keylog.MaxWaiting+3*burstKeys, "3")
 
 	for i := range 1000 {
 		if _, err := s.from.Delete(uint16(i%jobSlots), fmt.Append(nil, "logout", i)); err != nil {
@@ -62,11 +63,9 @@ func (s *streamTest) overflow() {
 		s.tb.Errorf("%d copies while nothing arrives", n)
 	}
 
-	to := s.streams.all()[0]
-	to.mu.Lock()
-	waiting := to.queue.waiting()
-	to.mu.Unlock()
-	if f := s.streams.Figures(); waiting > maxQueue || f.Lost == 0 || f.Targets[0].LagMs < 400 {
+	// Each shard counts its records in steps.
+	waiting, _ := s.streams.all()[0].follower.Backlog()
+	if f := s.streams.Figures(); waiting > keylog.MaxWaiting+keylog.MaxWaiting/100 || f.Lost == 0 || f.Targets[0].LagMs < 400 {
 		s.tb.Errorf("%d changes wait: %+v", waiting, f)
 	}
 }
@@ -82,7 +81,7 @@ func TestWriteBurstErasedTheCopiesOfOtherKeys(t *testing.T) {
 			if n := s.copied("login", 1000); n != 1000 {
 				t.Errorf("%d of 1000 unchanged keys have a copy", n)
 			}
-			if s.receiver.Figures().Stored > maxQueue/2 && s.copied("logout", 1000) > 0 {
+			if s.receiver.Figures().Stored > keylog.MaxWaiting/2 && s.copied("logout", 1000) > 0 {
 				t.Error("deletes wait behind the queue")
 			}
 			return nil, nil
@@ -118,28 +117,6 @@ func TestOverflowWithoutMemoryForFingerprintsLeavesNoOldValue(t *testing.T) {
 	})
 }
 
-func TestOverflowResetsTheSlotsOfAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharingTest(t, StreamOptions{}, 0.25)
-		defer s.close()
-		s.unsteady = true
-		s.overflow()
-
-		s.setFault(func(b *Batch) (before, after error) {
-			if b.packs() || b.Len() >= MaxRecords {
-				t.Errorf("it is sent %d records; packed: %v", b.Len(), b.packs())
-			}
-			return nil, nil
-		})
-		s.wait(1)
-		s.same()
-
-		if f := s.streams.Figures(); f.Resyncs == 0 {
-			t.Error("nothing was sent anew")
-		}
-	})
-}
-
 func TestHotKeysOverflowedTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
@@ -148,14 +125,14 @@ func TestHotKeysOverflowedTheQueue(t *testing.T) {
 		s.wait(1)
 
 		s.setFault(away)
-		for round := range 2 * maxQueue / 100 {
+		for round := range 2 * keylog.MaxWaiting / 100 {
 			s.store("counter", 100, fmt.Sprint(round))
 		}
 		s.setFault(nil)
 		s.wait(1)
 		s.same()
 
-		if f := s.streams.Figures(); f.Lost != 0 || f.Targets[0].Sent > maxQueue/4 {
+		if f := s.streams.Figures(); f.Lost != 0 || f.Targets[0].Sent > keylog.MaxWaiting/4 {
 			t.Errorf("for 100 keys: %+v", f)
 		}
 	})
@@ -174,7 +151,7 @@ func TestOutdatedKeysNeverNameTooFew(t *testing.T) {
 
 		w := writer{t: new(target), b: new(Batch)}
 		keys.Sort()
-		w.outdated(0, &keys)
+		w.outdated(0, &keys, 0)
 		w.b.each(func(r record) { keys = parseOutdated(&r) })
 
 		for _, fingerprint := range all {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -10,9 +11,12 @@ import (
 )
 
 // Of a large collection or bitmap a receiver is sent only the pages that it lacks (engine.Part), so the sender
-// remembers how far each has come. If they are more than one Batch takes, the rest follows as what
-// was there before does: paced, and between other changes. The receiver has no copy of the key
-// meanwhile, which is always safe, and the slot does not count for WAIT.
+// remembers how far each has come. They may be more than one Batch takes, and the slot does not count for WAIT until the last:
+//
+//   - If a client's change has brought that about, the key is awaited. Its shard stays open, and the receiver keeps the
+//     old value until the cut. The parts of a new value form a successor there, so they are not kept aside.
+//   - Otherwise the rest follows as what was there before does: paced, and between other changes. The receiver has no
+//     copy of the key meanwhile, which is always safe.
 //
 // A receiver that has evicted a copy, or has no room for it, says so. The collection is then sent
 // anew. If that happens again soon, it is left out for a while, or a full receiver would be sent all
@@ -36,7 +40,10 @@ type pagedCopy struct {
 	unfinished bool        // more parts have to follow
 	listed     bool        // in pagedCopies.unfinished
 	lackedAt   int64       // ms: when the receiver last lacked it
-	inBatch    bool        // in pagedCopies.sent
+	inBatch    bool        // the present Batch has a part
+	unanswered bool        // in pagedCopies.sent
+	awaited    bool        // in pagedCopies.awaited
+	succeeds   bool        // its parts go to a successor
 	resting    bool        // it is left out for a timing.Spell after that
 }
 
@@ -44,7 +51,8 @@ type pagedCopy struct {
 type pagedCopies struct {
 	bySlot     map[uint16]map[string]*pagedCopy
 	unfinished []*pagedCopy // in their turn; some may have been finished since
-	sent       []*pagedCopy // by the parts of the Batch that is under way
+	sent       []*pagedCopy // with parts of which the receiver has yet to say whether it has stored them
+	awaited    []*pagedCopy // that keep their shards open
 }
 
 func (p *pagedCopies) of(slot uint16, name []byte) *pagedCopy {
@@ -69,6 +77,7 @@ func (p *pagedCopies) forget(c *pagedCopy) {
 		return
 	}
 	c.unfinished = false
+	p.setAwaited(c, false)
 	delete(p.bySlot[c.slot], c.name)
 	if len(p.bySlot[c.slot]) == 0 {
 		delete(p.bySlot, c.slot)
@@ -97,8 +106,40 @@ func (p *pagedCopies) beginBatch() {
 	for _, c := range p.sent {
 		c.inBatch = false
 	}
+}
 
-	p.sent = p.sent[:0]
+func (p *pagedCopies) setAwaited(c *pagedCopy, on bool) {
+	switch {
+	case on && !c.awaited:
+		p.awaited = append(p.awaited, c)
+	case !on && c.awaited:
+		p.awaited = slices.DeleteFunc(p.awaited, func(other *pagedCopy) bool { return other == c })
+	}
+
+	c.awaited = on
+	c.succeeds = c.succeeds && on
+}
+
+// isAwaitedIn tells whether a shard has to stay open.
+func (p *pagedCopies) isAwaitedIn(e *engine.Engine, shard int) bool {
+	return slices.ContainsFunc(p.awaited, func(c *pagedCopy) bool { return e.ShardOf(c.slot) == shard })
+}
+
+// stopAwaiting yields the keys that a shard has waited for.
+func (p *pagedCopies) stopAwaiting(e *engine.Engine, shard int) iter.Seq[*pagedCopy] {
+	return func(yield func(*pagedCopy) bool) {
+		for i := len(p.awaited) - 1; i >= 0; i-- {
+			c := p.awaited[i]
+			if e.ShardOf(c.slot) != shard {
+				continue
+			}
+
+			p.setAwaited(c, false)
+			if !yield(c) {
+				return
+			}
+		}
+	}
 }
 
 // sendWhole prepares for a key that the receiver has asked for. It returns false if that is on its way already.
@@ -138,38 +179,84 @@ func (p *pagedCopies) slots() (set handoff.Set) {
 	return set
 }
 
-// lacked takes the numbers of the parts of the last Batch that the receiver could not store. It
-// calls gaveUp for those that are not sent anew.
-func (p *pagedCopies) lacked(parts []handoff.Range, now int64, gaveUp func(why, engine.Heat)) {
-	for i := range handoff.SlotsOf(parts) {
-		if int(i) >= len(p.sent) || p.bySlot[p.sent[i].slot][p.sent[i].name] != p.sent[i] {
-			continue
-		}
-		c := p.sent[i]
-		if !c.inBatch { // an earlier part of this Batch was lacked too
-			continue
-		}
+// noteLacked takes the keys of which the receiver could not store a part, and sends them anew or gives up on them.
+// The fingerprints are sorted.
+func (t *target) noteLacked(fingerprints []uint32, now int64) {
+	p := &t.paged
+	p.sent = slices.DeleteFunc(p.sent, func(c *pagedCopy) bool {
+		open := t.cuts.sectionOf(t.s.eng.ShardOf(c.slot))
 		c.inBatch = false
+		c.unanswered = open != nil // the receiver has not tried what it keeps aside
+
+		_, lacked := slices.BinarySearch(fingerprints, engine.Fingerprint([]byte(c.name)))
+		if !lacked || (p.bySlot[c.slot][c.name] != c) {
+			return !c.unanswered
+		}
+
+		if c.awaited && (open != nil) {
+			open.mustEnd = true
+		}
 		c.resting = c.lackedAt != 0 && now-c.lackedAt < timing.Spell.Milliseconds()
-		c.have, c.lackedAt = engine.Cursor{}, now
+		c.have = engine.Cursor{}
+		c.lackedAt = now
 		p.setUnfinished(c, !c.resting)
 		if c.resting {
-			gaveUp(c.why, c.heat)
+			t.noteLeftOut(c.why, c.heat)
 		}
-	}
+
+		return !c.unanswered
+	})
 }
 
-// part returns what is to be sent of a paged key of the held slot; nil if it is left out.
-func (w *writer) part(tx *engine.Txn, name []byte, reason why, heat engine.Heat) []byte {
+// part makes r, which names a paged key of the held slot, its next part. It returns false if the key is left out.
+func (w *writer) part(tx *engine.Txn, r *record, reason why) bool {
 	copies := &w.t.paged
-	c := copies.of(tx.Slot(), name)
+	c := copies.of(r.slot, r.key)
 	if !c.unfinished || reason == whyChanged {
 		c.why = reason
 	}
-	c.heat = heat
-	if c.resting && tx.Now()-c.lackedAt < timing.Spell.Milliseconds() {
-		return nil
+	c.heat = r.heat
+
+	part, ok := w.nextPart(tx, c)
+	if !ok {
+		copies.setAwaited(c, false)
+		w.t.noteLeftOut(reason, r.heat)
+		return false
 	}
+
+	// In a slot that is still being filled, the receiver most likely has nothing to lose.
+	beginsAnew := part.Next.ID != c.have.ID
+	mayLose := w.byClient && !c.unfinished && (w.inWholeSlot || (c.have != engine.Cursor{}))
+	w.overtaken = w.overtaken || (c.awaited && beginsAnew)
+	copies.setAwaited(c, !part.Last && (c.awaited || mayLose))
+	c.succeeds = c.awaited && (c.succeeds || beginsAnew)
+
+	r.kind = recordPart
+	r.value = part.Bytes
+	if c.succeeds {
+		r.kind = recordSuccessor
+		w.besideBytes += len(part.Bytes)
+	}
+
+	c.have = part.Next
+	c.resting = false
+	c.inBatch = true
+	copies.setUnfinished(c, !part.Last)
+	if !c.unanswered {
+		c.unanswered = true
+		copies.sent = append(copies.sent, c)
+	}
+	w.needsAnswer = true
+
+	return true
+}
+
+// nextPart returns false for a key that is resting, or has a page that no receiver takes.
+func (w *writer) nextPart(tx *engine.Txn, c *pagedCopy) (engine.Part, bool) {
+	if c.resting && tx.Now()-c.lackedAt < timing.Spell.Milliseconds() {
+		return engine.Part{}, false
+	}
+
 	most := engine.PartBytes
 	if !w.filling && c.have != (engine.Cursor{}) {
 		most = changePart
@@ -178,22 +265,37 @@ func (w *writer) part(tx *engine.Txn, name []byte, reason why, heat engine.Heat)
 	if c.unfinished {
 		next = tx.Part
 	}
-	part, _ := next(tx.SelectName(name), c.have, most)
+
+	part, _ := next(tx.SelectName([]byte(c.name)), c.have, most)
 	if len(part.Bytes) > max(maxPart, w.t.s.eng.MaxValue()) {
 		c.have, c.lackedAt, c.resting, c.unfinished = engine.Cursor{}, tx.Now(), true, false
-		return nil
+		return part, false
 	}
-	c.have, c.resting, copies.sent = part.Next, false, append(copies.sent, c)
-	copies.setUnfinished(c, !part.Last)
-	c.inBatch = true
-	w.needsAnswer = true
-	return part.Bytes
+
+	return part, true
+}
+
+// addAwaitedPart goes on with the key that has kept its shard open for longest. It is not paced, since changes wait for it.
+func (t *target) addAwaitedPart(w *writer) {
+	if len(t.paged.awaited) == 0 {
+		return
+	}
+
+	c := t.paged.awaited[0]
+	switch {
+	case !t.state(c.slot).isFed():
+		t.paged.forget(c)
+	case !c.inBatch:
+		w.filling = true // so the part has the usual length
+		w.key(c.slot, []byte(c.name), whyChanged)
+		w.filling = false
+	}
 }
 
 // goOn adds the next part of an unfinished collection, and reports whether the Batch may take more.
 func (t *target) goOn(w *writer, c *pagedCopy) bool {
 	before := w.b.size()
-	if t.state(c.slot) < copyFills {
+	if !c.awaited && (t.state(c.slot) < copyFills) {
 		t.paged.forget(c)
 	} else if !c.inBatch {
 		w.key(c.slot, []byte(c.name), c.why)
@@ -205,7 +307,7 @@ func (t *target) goOn(w *writer, c *pagedCopy) bool {
 // prunePaged forgets the collections of slots whose copies have ended. mu is held.
 func (t *target) prunePaged() {
 	for slot := range t.paged.bySlot {
-		if !t.feeds(slot) {
+		if !t.slots.of(slot).isFed() {
 			t.paged.forgetSlot(slot, nil)
 		}
 	}

@@ -146,21 +146,3 @@ func TestAnEvictedCopyIsSentAnewButNotAtEveryChange(t *testing.T) {
 		s.samePages()
 	})
 }
-
-func TestAnOlderReceiverIsSentNoPages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newStreamTest(t, StreamOptions{})
-		defer s.close()
-		s.older = true
-		if err := s.from.Set(0, largeKey, []byte("a string"), 0); err != nil {
-			t.Fatal(err)
-		}
-		s.plan()
-		s.wait(1)
-		s.writePages(500, 'a')
-		s.wait(1)
-		if got := content(s.to); len(got) != 0 {
-			t.Errorf("it has %v", got)
-		}
-	})
-}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,34 +91,6 @@ func TestWaitCountedACollectionThatHadNoRoom(t *testing.T) {
 	})
 }
 
-func TestEarlierReleaseIsNotAskedToMeasure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharingTest(t, StreamOptions{}, 0.25)
-		defer s.close()
-		s.older = true
-		s.setFault(func(b *Batch) (error, error) {
-			b.each(func(r record) {
-				if !strings.ContainsRune("RECSDH", rune(r.kind)) || b.usage || b.packs() {
-					t.Errorf("it is sent a record %c", r.kind)
-				}
-			})
-			return nil, nil
-		})
-
-		s.plan()
-		s.writeCold("k")
-		if _, _, err := s.from.Get(1, []byte("k0"), nil); err != nil {
-			t.Fatal(err)
-		}
-		<-time.After(3 * time.Second)
-
-		s.same()
-		if f := s.streams.Figures(); f.Keys.Measured != 0 || f.Reads.Measured != 0 {
-			t.Errorf("measured: %+v of keys, %+v of reads", f.Keys, f.Reads)
-		}
-	})
-}
-
 func TestListsAndAnswersSurviveTheWire(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
@@ -138,7 +109,7 @@ func TestListsAndAnswersSurviveTheWire(t *testing.T) {
 			t.Fatal("a list that was cut short is taken")
 		}
 
-		answer := Ack{Heat: true, Types: true, Seals: true, Differs: true, Unstored: true, UnstoredAge: r.Int64N(9), CopiedReads: r.Int64N(9)}
+		answer := Ack{Lacked: []uint32{r.Uint32(), r.Uint32()}, Differs: true, Unstored: true, UnstoredAge: r.Int64N(9), CopiedReads: r.Int64N(9)}
 		answer.Keys = &KeyCount{r.Int64N(1 << 40), r.Int64N(9)}
 		answer.Wants = []handoff.Range{{First: 0, Last: uint16(r.IntN(maxListed))}}
 		if read, err := ParseAnswer(resp.Value{Str: []byte(answer.text())}); err != nil || !reflect.DeepEqual(read, answer) {

@@ -74,7 +74,7 @@ func TestRefusedCopiesGo(t *testing.T) {
 		}
 		take(func(b *Batch) {
 			b.add(recordReset, slot, resetFirst)
-			b.add(recordSet, slot, 0, []byte("k"), []byte("old"))
+			b.add(recordPut, slot, 0, []byte("k"), []byte("old"))
 		})
 		if _, ok := s.run.Copies().Of(slot); !ok || !hasKey(s.to, slot, "k") {
 			t.Fatal("the copy was not taken")

@@ -18,22 +18,21 @@ type resending struct {
 	at   uint64 // within the slot
 }
 
-// noteFlush plans the walk for the database that a name stands for. mu is held.
+// noteFlush plans the walk for the database that a name stands for.
 func (t *target) noteFlush(whole []byte, now int64) {
 	db, _ := dbkey.Split(whole)
 	t.resendAt[db] = now + handoff.FlushWithin.Milliseconds()
 }
 
-// resend queues keys of a walk that is due, as long as that leaves the queue to current changes.
+// resend logs keys of a walk that is due, as long as that leaves the stream to current changes.
 func (t *target) resend() {
 	r := &t.resending
 	for t.readyToResend() {
 		slot, done := uint16(r.slot), true
 		if t.s.eng.Serving(slot) && t.s.eng.CountInSlot(r.db, slot) > 0 {
-			now := t.s.eng.Now()
 			r.at, done = t.s.eng.SlotKeys(slot, r.at, copyKeys, func(name []byte) {
 				if db, _ := dbkey.Split(name); db == r.db {
-					t.push(&change{kind: recordSet, sameValue: true, slot: slot, key: name, at: now})
+					t.repeat(slot, name)
 				}
 			})
 		}
@@ -44,15 +43,30 @@ func (t *target) resend() {
 	}
 }
 
+func (t *target) repeat(slot uint16, name []byte) {
+	if t.state(slot) < copyFills {
+		return
+	}
+
+	tx := t.s.eng.LockAny(slot)
+	defer tx.Unlock()
+
+	tx.Repeat(t.follower, name)
+}
+
 // readyToResend begins the next walk if none is on, and reports whether one can go on now.
 func (t *target) readyToResend() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	for db, due := range t.resendAt {
 		if !t.resending.on && t.s.eng.Now() >= due {
 			t.resending = resending{on: true, db: db}
 			delete(t.resendAt, db)
 		}
 	}
-	return t.resending.on && t.queue.waiting() < copyKeys
+	if !t.resending.on {
+		return false
+	}
+
+	waiting, _ := t.follower.Backlog()
+
+	return waiting < copyKeys
 }

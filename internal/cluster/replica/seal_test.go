@@ -10,38 +10,32 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
-func TestSealsGoOnlyToWhoTakesThem(t *testing.T) {
-	for _, older := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStreamTest(t, StreamOptions{})
-			defer s.close()
-			s.older = older
-			born := s.from.Now()
-			s.churn(rand.New(rand.NewPCG(1, 1)), 100)
-			s.plan()
-			s.wait(1)
-			<-time.After(time.Minute)
-			ages := map[uint16]int64{}
-			s.setFault(func(b *Batch) (before, after error) {
-				b.each(func(r record) {
-					if r.kind == recordSeal {
-						ages[r.slot] = r.ttl
-					}
-				})
-				return nil, nil
+func TestSealsTellTheAgeOfTheirSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStreamTest(t, StreamOptions{})
+		defer s.close()
+		born := s.from.Now()
+		s.churn(rand.New(rand.NewPCG(1, 1)), 100)
+		s.plan()
+		s.wait(1)
+		<-time.After(time.Minute)
+		ages := map[uint16]int64{}
+		s.setFault(func(b *Batch) (before, after error) {
+			b.each(func(r record) {
+				if r.kind == recordSeal {
+					ages[r.slot] = r.ttl
+				}
 			})
-			age := s.from.Now() - born
-			if !s.streams.Flush(t.Context(), func() map[uint16]int64 { return map[uint16]int64{3: born, 4: born} }) {
-				t.Fatal("the copies are not complete")
-			}
-			switch {
-			case older && len(ages) > 0:
-				t.Errorf("an earlier release is sent the seals %v", ages)
-			case !older && (len(ages) != 2 || ages[3] < age || ages[3] > age+100):
-				t.Errorf("the seals have the ages %v, want two of %d ms", ages, age)
-			}
+			return nil, nil
 		})
-	}
+		age := s.from.Now() - born
+		if !s.streams.Flush(t.Context(), func() map[uint16]int64 { return map[uint16]int64{3: born, 4: born} }) {
+			t.Fatal("the copies are not complete")
+		}
+		if len(ages) != 2 || ages[3] < age || ages[3] > age+100 {
+			t.Errorf("the seals have the ages %v, want two of %d ms", ages, age)
+		}
+	})
 }
 
 func TestLastChangeOfAnEndingProcessDoesNotWaitForEachEndedSlot(t *testing.T) {

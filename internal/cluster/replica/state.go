@@ -12,18 +12,18 @@ type slotCopy uint8
 const (
 	// copyNone: the receiver is not to have copies.
 	copyNone slotCopy = iota
-	// copyPassing: the slot has gone to a third member. The changes that are queued already are still sent,
+	// copyPassing: the slot has gone to a third member. The changes that are logged already are still sent,
 	// because the copies become that member's backup.
 	copyPassing
-	// copyInSync: the receiver takes the slot over with its copies, so nothing may end them. Queued changes are
+	// copyInSync: the receiver takes the slot over with its copies, so nothing may end them. Logged changes are
 	// still sent. See FinalSync.
 	copyInSync
 	// copyRefused: it is to have copies, but could not begin them, mostly because the Views differ.
 	copyRefused
 	// copyWaits: copies begin with one of the next Batches. Changes do not matter yet, since a refill follows.
 	copyWaits
-	// copyOpening: a reset or a claim is on its way. Changes are queued from here on, so that none falls between
-	// the refill and the stream. They are sent only after the receiver has agreed.
+	// copyOpening: a reset or a claim is on its way. Nothing is taken from the logs until its answer, so no change
+	// falls between the refill and the stream.
 	copyOpening
 	// copyFills: changes are sent, and so is what was there before. The copies began from nothing, and
 	// another holder's may be better.
@@ -50,8 +50,8 @@ var comesFrom = [...]struct{ first, last slotCopy }{
 
 func (c slotCopy) refills() bool { return c == copyFills || c == copyMends }
 
-// slotCopies has for each state the slots that have reached it, so each set contains the later ones. A writer
-// then tests one bit, and WAIT reads one set. That of copyNone is not used.
+// slotCopies has for each state the slots that have reached it, so each set contains the later ones. WAIT
+// then reads one set. That of copyNone is not used.
 type slotCopies [copyFull + 1]slotCount
 
 func (s *slotCopies) of(slot uint16) slotCopy {
@@ -109,7 +109,5 @@ func (t *target) state(slot uint16) slotCopy {
 	return t.slots.of(slot)
 }
 
-// feeds tells whether the queued changes of a slot are sent. mu is held.
-func (t *target) feeds(slot uint16) bool {
-	return t.slots[copyFills].Has(slot) || (t.slots[copyPassing].Has(slot) && !t.slots[copyRefused].Has(slot))
-}
+// isFed tells whether the changes of a slot are sent.
+func (c slotCopy) isFed() bool { return (c >= copyFills) || (c == copyPassing) || (c == copyInSync) }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -30,10 +28,8 @@ type streamTest struct {
 	mu    sync.Mutex
 	fault func(b *Batch) (before, after error) // of a call; the Batch is taken if before is nil
 	calls int
-	older bool // the receiver answers as a release without databases does
 
-	unsteady bool // it lacks feature.SteadyCopies
-	posts    bool // Batches are posted, and arrive at once
+	posts bool // Batches are posted, and arrive at once
 }
 
 func newStreamTest(tb testing.TB, o StreamOptions) *streamTest { return newSharingTest(tb, o, 0) }
@@ -91,7 +87,6 @@ func (s *streamTest) send(_ context.Context, _ handoff.Peer, _ string, b *Batch)
 	}
 	<-time.After(200 * time.Microsecond)
 	t, err := s.serve(b)
-	t.Types, t.Seals = t.Types && !s.older, t.Seals && !s.older
 	if after != nil {
 		return Ack{}, after
 	}
@@ -129,7 +124,7 @@ func (s *streamTest) plan() { s.planBelow(handoff.MaxSlots) }
 
 // planBelow has the first slots copied, as far as they are served.
 func (s *streamTest) planBelow(slots uint16) {
-	holder := Target{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0", Measures: !s.older, Steady: !s.older && !s.unsteady}
+	holder := Target{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}
 	s.streams.Plan(Placement{
 		Members: []Target{holder, {Peer: s.owner}},
 		Self:    1,
@@ -264,28 +259,6 @@ func TestStream(t *testing.T) {
 		s.plan()
 		s.wait(1)
 		s.same()
-	})
-}
-
-func TestEarlierReleaseGetsOnlyStringsOfDatabaseZero(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newStreamTest(t, StreamOptions{})
-		defer s.close()
-		s.older = true
-		r := rand.New(rand.NewPCG(1, 1))
-		s.churn(r, 3000)
-		s.plan()
-		for _, db := range []engine.DB{2, 1, 0} {
-			s.wait(1)
-			s.from.Keyspace(nil).In(db).FlushDB()
-			s.churn(r, 1000)
-			s.wait(1)
-			want := content(s.from)
-			maps.DeleteFunc(want, func(name string, k kept) bool { return strings.Contains(name, "rcdb") || k.value[0] != '0' })
-			if got := content(s.to); len(want) == 0 || !maps.EqualFunc(got, want, func(a, b kept) bool { return a.value == b.value }) {
-				t.Fatalf("after a flush of database %d: %d copies of %d strings", db, len(got), len(want))
-			}
-		}
 	})
 }
 

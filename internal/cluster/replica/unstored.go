@@ -64,7 +64,7 @@ func (a *Ack) addUnstored(age int64) {
 // noteRefusal adds a record that was not stored, if it has a whole value. Of parts, the sender decides
 // whether it tries again.
 func (a *Ack) noteRefusal(r *record) {
-	if r.kind == recordSet || r.kind == recordPut {
+	if r.kind == recordPut {
 		if age, counts := r.why.age(r.heat); counts {
 			a.addUnstored(age)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // Wait waits until everything that was written to this node before the call has arrived at enough
@@ -15,7 +16,7 @@ func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, st
 	defer cancel()
 
 	var patience *time.Timer
-	s.await(ctx, func(goals map[*target]uint64) bool {
+	s.await(ctx, func(goals map[*target]keylog.Stamp) bool {
 		arrived, stored = s.copies(goals, since)
 		if stored >= enough || arrived < enough {
 			return stored >= enough
@@ -34,7 +35,7 @@ func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, st
 	return arrived, stored
 }
 
-func allReached(goals map[*target]uint64) bool {
+func allReached(goals map[*target]keylog.Stamp) bool {
 	for t, goal := range goals {
 		if _, ok := t.reached(goal); !ok {
 			return false
@@ -43,29 +44,21 @@ func allReached(goals map[*target]uint64) bool {
 	return true
 }
 
-// await has all changes up to now queued, and waits until done is true of the queues'
-// positions at that moment.
-func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64) bool) bool {
+// await waits until done is true of the stamps of each receiver's latest change so far.
+func (s *Streams) await(ctx context.Context, done func(goals map[*target]keylog.Stamp) bool) bool {
 	if ctx.Err() != nil { // a transaction, whose own writes cannot have arrived
 		return false
 	}
 
-	// The goroutine that makes passes begins with the first feeds. Without feeds, nothing is on its way.
-	pass := uint64(0)
-	if s.feeds.Load() != nil {
-		pass = s.askForPass()
-	}
-
-	goals := map[*target]uint64{}
+	goals := map[*target]keylog.Stamp{}
 	for {
 		moved := s.moved.Changed()
-		queued := s.passed.Load() >= pass
 		for _, t := range s.all() { // also those that a later Plan has added
-			if _, known := goals[t]; queued && !known {
+			if _, known := goals[t]; !known {
 				goals[t] = t.hurry()
 			}
 		}
-		if queued && done(goals) {
+		if done(goals) {
 			return true
 		}
 		select {
@@ -78,13 +71,13 @@ func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64)
 	}
 }
 
-// hurry has all changes so far sent and acknowledged without delay, and returns their position.
-func (t *target) hurry() uint64 {
+// hurry has all changes so far sent and acknowledged without delay, and returns the latest stamp.
+func (t *target) hurry() keylog.Stamp {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.awaitedAt = t.queue.end()
-	if t.queue.acked < t.awaitedAt {
+	t.awaitedAt = max(t.follower.Newest(), t.notices.newest)
+	if t.acknowledged < t.awaitedAt {
 		t.awaited.Store(true)
 		t.kick.Notify()
 	}

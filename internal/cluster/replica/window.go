@@ -106,7 +106,7 @@ func (t *target) untilAsk(now int64) time.Duration {
 func (t *target) mayPost(w *writer) bool {
 	win := &t.window
 	switch {
-	case w.needsAnswer || !w.b.packs() || t.s.o.Post == nil:
+	case w.needsAnswer || t.s.o.Post == nil:
 		return false
 	case len(win.posted) == windowBatches || win.bytes+w.b.size() >= win.most:
 		return false

@@ -2,7 +2,7 @@ package engine
 
 import "github.com/ringcache/ringcache/internal/protocol/dbkey"
 
-// Auditor hears what clients are about to do to the keys of served slots, with what the feeds lack:
+// Auditor hears what clients are about to do to the keys of served slots, with what the logs of followers lack:
 // changes that find no key, and what a write replaces. Expiry, eviction and entries that arrive from
 // elsewhere are no edits. It is called under the shard's lock, with the rules of an Observer.
 type Auditor interface {

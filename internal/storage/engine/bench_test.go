@@ -64,7 +64,7 @@ func BenchmarkOverwriteAsMember(b *testing.B) {
 			e, keys := benchEngine(b, 0)
 			e.TrackChanges()
 			if tc.feed {
-				_, _ = e.SubscribeAll(unheard)
+				followAll(e)
 			}
 			value := make([]byte, 100)
 			for i := 0; b.Loop(); i++ {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/lib/invariant"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 func TestOptionsReportAllFaultsAtOnce(t *testing.T) {
@@ -181,9 +182,8 @@ func TestClosedEngineRefuses(t *testing.T) {
 	e.SetServing(1, true)
 	_, _, err := e.Get(1, []byte("k"), nil)
 	_, errDelete := e.Delete(1, []byte("k"))
-	_, errFeed := e.SubscribeAll(unheard)
-	if err != errs.ErrClosed || errDelete != errs.ErrClosed || errFeed != errs.ErrClosed {
-		t.Fatalf("%v, %v, %v", err, errDelete, errFeed)
+	if err != errs.ErrClosed || errDelete != errs.ErrClosed {
+		t.Fatalf("%v, %v", err, errDelete)
 	}
 	if st := e.Stats(); st.Keys != 0 || st.Bytes != 0 {
 		t.Fatalf("%+v", st)
@@ -314,7 +314,7 @@ func TestAllocations(t *testing.T) {
 	mustSet(t, e, 1, key, value, c.in(1000))
 	feedEngine, _ := newTest(t, Options{})
 	mustSet(t, feedEngine, 1, key, value, 0)
-	feed := feedEngine.shards[feedEngine.ShardOf(1)].subscribe(&unheard)
+	follower := followAll(feedEngine)
 	i := 0
 	for name, fn := range map[string]func(){
 		"get hit":        func() { e.Get(1, key, dst) },
@@ -347,7 +347,7 @@ func TestAllocations(t *testing.T) {
 		"delete miss": func() { e.Delete(1, value[:5]) },
 		"write with feed": func() {
 			feedEngine.Set(1, key, value, 0)
-			feed.Drain()
+			drain(feedEngine, follower, func(keylog.Record) {})
 		},
 	} {
 		fn() // what is kept for reuse is made by the first call

@@ -261,7 +261,7 @@ func (e *Engine) SlotKeys(slot uint16, at uint64, max int, fn func(key []byte)) 
 // read first, among equals the last written or promoted, until fn returns false.
 // The order is that of the moment of the call; accesses by this iteration do not
 // count. A key present throughout is given once; keys written after the call are
-// not promised (the change feed has them). key and it.Value are borrowed until
+// not promised (the logs of followers have them). key and it.Value are borrowed until
 // fn returns; fn runs without any lock. Memory: 24 bytes per key of the slot.
 func (e *Engine) HottestFirst(slot uint16, fn func(key []byte, it Item) bool) {
 	type heat struct {

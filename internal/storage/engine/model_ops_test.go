@@ -321,11 +321,11 @@ func opDeadline(m *model, t *tape) error {
 	case k == nil:
 		return nil
 	case deadline != 0 && m.clock > deadline:
-		m.want(EventDelete, slot, key, k.deadline)
+		m.want(EventDelete, slot, key)
 		m.count.deleted++
 		m.forget(slot, key)
 	default:
-		m.want(EventTTL, slot, key, deadline)
+		m.want(EventTTL, slot, key)
 		m.redated = k
 		k.deadline, k.form = deadline, m.formIn(slot, deadline)
 	}
@@ -342,7 +342,7 @@ func opDelete(m *model, t *tape) error {
 	switch {
 	case kind == 0 && k != nil:
 		ok = tx.Invalidate(selected(tx, key))
-		m.want(EventInvalidate, slot, key, k.deadline)
+		m.want(EventInvalidate, slot, key)
 		m.count.invalidated++
 	case kind == 1:
 		tx.MarkTouched(selected(tx, key))
@@ -352,7 +352,7 @@ func opDelete(m *model, t *tape) error {
 	default:
 		ok = tx.Delete(selected(tx, key))
 		if k != nil {
-			m.want(EventDelete, slot, key, k.deadline)
+			m.want(EventDelete, slot, key)
 			m.count.deleted++
 		}
 	}
@@ -374,7 +374,7 @@ func opDrop(m *model, t *tape) error {
 		delete(m.owed, key)
 		if !m.gone(k) {
 			n++
-			m.want(EventInvalidate, slot, key, k.deadline)
+			m.want(EventInvalidate, slot, key)
 		}
 	}
 	m.windows[slot] = &modelWindow{}
@@ -399,7 +399,7 @@ func opFlush(m *model, t *tape) error {
 	m.e.Flush()
 	for _, f := range m.feeds {
 		if f != nil {
-			m.want(EventFlush, AllSlots, "", 0)
+			m.want(EventFlush, AllSlots, "")
 		}
 	}
 	for _, slot := range m.slots {
@@ -414,7 +414,7 @@ func opFlushDB(m *model, db DB) error {
 	m.e.Keyspace(nil).In(db).FlushDB()
 	for _, f := range m.feeds {
 		if f != nil {
-			m.want(EventFlushDB, AllSlots, string(dbkey.Whole(db)), 0)
+			m.want(EventFlushDB, AllSlots, string(dbkey.Whole(db)))
 		}
 	}
 	for _, slot := range m.slots {

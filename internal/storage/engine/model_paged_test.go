@@ -91,7 +91,7 @@ func opPages(m *model, t *tape) error {
 		return fmt.Errorf("%d bytes were refused, limit %d: %w", set.size(), m.limit, err)
 	case err == nil && commit:
 		m.count.sets++
-		m.want(EventWrite, slot, key, deadline)
+		m.want(EventWrite, slot, key)
 	}
 	m.writing, m.transient = key, true
 	if err := m.enforceLimit(); err != nil {
@@ -138,11 +138,11 @@ func opMovePages(m *model, t *tape) error {
 	}
 	if err == nil {
 		m.count.sets++
-		m.want(EventWrite, slot, to, k.deadline)
+		m.want(EventWrite, slot, to)
 	}
 	if deleted > 0 {
 		m.count.deleted++
-		m.want(EventDelete, slot, from, k.deadline)
+		m.want(EventDelete, slot, from)
 	}
 	m.transient = true
 	if err := m.enforceLimit(); err != nil {

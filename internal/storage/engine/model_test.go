@@ -251,8 +251,8 @@ func (m *model) touch(slot uint16, key string) {
 	w.touched[key] = true
 }
 
-func (m *model) want(kind EventKind, slot uint16, key string, deadline int64) {
-	m.expect = append(m.expect, Event{Kind: kind, Slot: slot, Key: []byte(key), Deadline: deadline})
+func (m *model) want(kind EventKind, slot uint16, key string) {
+	m.expect = append(m.expect, Event{Kind: kind, Slot: slot, Key: []byte(key)})
 }
 
 func (m *model) forget(slot uint16, key string) {
@@ -313,7 +313,7 @@ func (m *model) replay(shard int, ev Event) error {
 		m.transient = m.transient || k.pages != nil
 	default:
 		at := slices.IndexFunc(m.expect, func(w Event) bool {
-			return w.Kind == ev.Kind && w.Slot == ev.Slot && w.Deadline == ev.Deadline && bytes.Equal(w.Key, ev.Key)
+			return w.Kind == ev.Kind && w.Slot == ev.Slot && bytes.Equal(w.Key, ev.Key)
 		})
 		if at < 0 && ev.Kind == EventWrite && k == nil && m.redated != nil {
 			// The record that gets a deadline was the last to evict for it.
@@ -353,6 +353,7 @@ func (m *model) set(slot uint16, key string, typ Type, value []byte, deadline in
 	before := m.live(slot, key)
 	past := deadline != 0 && m.clock > deadline
 	m.writing = key
+	hadWindow := m.windows[slot].touched != nil
 	err := write()
 	switch {
 	case errors.Is(err, errs.ErrTooLarge):
@@ -378,8 +379,10 @@ func (m *model) set(slot uint16, key string, typ Type, value []byte, deadline in
 		return err
 	case past:
 		if before != nil {
-			m.want(EventDelete, slot, key, before.deadline)
+			m.want(EventDelete, slot, key)
 			m.count.deleted++
+		} else if hadWindow { // a reserve may have the key
+			m.want(EventDelete, slot, key)
 		}
 		if err := m.enforceLimit(); err != nil {
 			return err
@@ -394,7 +397,7 @@ func (m *model) set(slot uint16, key string, typ Type, value []byte, deadline in
 			return err
 		}
 	}
-	m.want(EventWrite, slot, key, deadline)
+	m.want(EventWrite, slot, key)
 	if err := m.enforceLimit(); err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func opAdd(m *model, t *tape) error {
 		if err := m.stored(slot, key, typ, len(value), deadline); err != nil {
 			return err
 		}
-		m.want(EventWrite, slot, key, deadline)
+		m.want(EventWrite, slot, key)
 		if err := m.enforceLimit(); err != nil {
 			return err
 		}

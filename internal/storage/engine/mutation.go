@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/ringcache/ringcache/internal/lib/invariant"
+import (
+	"github.com/ringcache/ringcache/internal/lib/invariant"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+)
 
 // Every change of a key is described by one mutation, and passes two functions: before, which
 // looks the key up, and after, which tells the consumers.
@@ -81,16 +84,16 @@ const (
 	toWindow                      // the filter of the import window
 	toWatches
 	toObserver
-	toFeeds
-	toReserves // see Subscriber.ForReserves
+	toFollowers
+	toReserves // see tellReserves
 
 	toWatchers = toWatches | toObserver
-	toAll      = toLog | toWindow | toWatchers | toFeeds
+	toAll      = toLog | toWindow | toWatchers | toFollowers
 )
 
 // A consumer hears of a mutation if both its origin and its effect concern it.
 var (
-	audienceOfOrigin = [4]audience{byNode: toAll &^ toLog, byClient: toAll | toReserves, byHandoff: toWatchers | toFeeds, byFlush: toWatches}
+	audienceOfOrigin = [4]audience{byNode: toAll &^ toLog, byClient: toAll | toReserves, byHandoff: toWatchers | toFollowers, byFlush: toWatches}
 	audienceOfEffect = [8]audience{
 		unchanged: toLog,
 		absent:    toLog | toWindow | toReserves,
@@ -230,16 +233,11 @@ func (s *shard) deliver(m *mutation, to audience) {
 	if s.watched != nil && to&toWatches != 0 {
 		s.watched.noteChange(m)
 	}
+	if routes := s.e.routes.Load(); (routes != nil) && (to&toFollowers != 0) && routes.Some.Has(m.slot) {
+		s.tellFollowers(routes, m)
+	}
 	if o := s.e.observer.Load(); o != nil && to&toObserver != 0 {
 		s.tell(o, m)
-	}
-	if len(s.feeds) > 0 && to&toFeeds != 0 {
-		for _, f := range s.feeds {
-			if f.to.Wants(m.slot) {
-				f.push(m)
-				s.pending = true
-			}
-		}
 	}
 }
 
@@ -294,16 +292,17 @@ func (s *shard) afterSwap(a, b DB) {
 	s.disinheritAll() // the Heir knows live keys by names that now belong to others
 }
 
-// afterBulk tells the Observer and the feeds of a change of many keys.
+// afterBulk tells the Observer and the followers of a change of many keys.
 func (s *shard) afterBulk(m *mutation) {
 	s.e.forgetSample()
 	tellHeirOfFlush(s, m)
+	if m.event == EventFlushDB {
+		s.tellFollowersOfFlush(dbkey.Whole(m.db))
+	} else {
+		s.tellFollowersOfFlush(nil)
+	}
 	if o := s.e.observer.Load(); o != nil {
 		s.tell(o, m)
-	}
-	for _, f := range s.feeds {
-		f.push(m)
-		s.pending = true
 	}
 }
 

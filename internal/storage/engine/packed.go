@@ -16,7 +16,7 @@ func (p *Pages) EditsInPlace() bool {
 	p.t.turn(p.key)
 	s := p.t.s
 
-	return len(s.feeds) == 0 && s.undo == nil && !s.needsWholeValue(0)
+	return s.e.routes.Load() == nil && s.undo == nil && !s.needsWholeValue(0)
 }
 
 // Edit changes the packed value that Find has returned: head overwrites its first bytes, and ins

@@ -358,6 +358,12 @@ func (t *Txn) applyReplicaPart(m *mutation, name string, part []byte, redate Red
 	s := t.s
 	h, pages := parsePart(part)
 	b := s.takeAssembly(name)
+	if successor := s.takeSuccessor(m, h); successor != nil {
+		if b != nil {
+			s.e.release(b)
+		}
+		b = successor
+	}
 	if l, r := s.before(m); b == nil && l != 0 && r.paged() {
 		b = s.bodyOf(r)
 		b.users++

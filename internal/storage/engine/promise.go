@@ -29,6 +29,7 @@ type promises struct {
 	classes  []keyclass.Class
 	patterns []classPattern // the narrowest first, and those of the stock class after the others
 	initials [256]bool      // of the keys that may fit one
+	digest   uint32         // of the patterns; the same on all nodes, and never 0
 	accounts []classAccounts
 	agedAt   int64 // the second up to which ageClasses has worked; only the sweeper uses it
 }
@@ -89,6 +90,11 @@ func newPromises(classes []keyclass.Class) *promises {
 	narrowest := func(a, b classPattern) int { return keypattern.Compare(a.Pattern, b.Pattern) }
 	slices.SortFunc(t.patterns, narrowest)
 	t.patterns = append(t.patterns, yielding...)
+
+	for _, p := range t.patterns {
+		t.digest += uint32(fingerprinter.sum([]byte(p.String())))
+	}
+	t.digest = max(t.digest, 1)
 
 	for b := range t.initials {
 		t.initials[b] = slices.ContainsFunc(t.patterns, func(p classPattern) bool { return p.Key == "" || p.Key[0] == byte(b) })

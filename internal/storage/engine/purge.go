@@ -7,7 +7,7 @@ import (
 // A purge removes the keys that begin with a prefix, slot by slot, in short holds.
 //
 // It is a DEL of each such key, present or not, and so concerns all that a DEL concerns. Those who
-// follow the entries here hear of each key: feeds, watches, the Observer and the Listener. Those who
+// follow the entries here hear of each key: followers, watches, the Observer and the Listener. Those who
 // have to know of absent keys too get the prefix instead, once for the slot: the change log, the
 // import window, the fences and the Auditor. So none of them grows with the number of keys.
 //

@@ -4,7 +4,7 @@ import "cmp"
 
 // Applications renew the TTLs of sessions and locks all the time. Such a renewal changes no value, so two nodes that
 // have served one slot apart need not take it for a conflict. The change log therefore lists it beside a key's change,
-// and feeds say that it outdates no copy.
+// and its record for followers says that it outdates no copy.
 //
 // A renewal has found its key, and has not made its life shorter. A first or an earlier deadline is a change: it is
 // how clients revoke a token, and a copy that has missed it must not stay.
@@ -39,7 +39,7 @@ func (t *Txn) Expiring() {
 	t.special = true
 }
 
-// outdatesCopies is Event.Outdates. The shard lock is held.
+// outdatesCopies is keylog.Outdates. The shard lock is held.
 func (s *shard) outdatesCopies(m *mutation) bool {
 	return !m.renewal && !s.txn.expiring && m.event != EventExpire && m.event != EventEvict
 }

@@ -25,6 +25,7 @@ type Replica struct {
 	Deadline   int64
 	Heat       Heat
 	Paged      bool   // Value is the bytes of a Part
+	Successor  bool   // and the present copy stays until the last one: paged_successor.go
 	Refill     bool   // it is sent because it is there, and not because it has changed
 	Redate     Redate // see Arrival
 }
@@ -37,6 +38,8 @@ func (t *Txn) StoreReplica(c *Replica) error {
 	}
 
 	switch {
+	case c.Successor:
+		return t.extendSuccessor(c.Key, c.Value, c.Redate)
 	case c.Paged:
 		err = t.SetReplicaPart(c.Key, c.Type, c.Value, c.Deadline, c.Redate)
 	case c.Redate != nil:
@@ -190,15 +193,15 @@ func (t *Txn) Describe(key []byte) (size int, heat Heat, found bool) {
 }
 
 // OpenToCopy is OpenToWrite with the heat that the key's copy should have, in one lookup.
-func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found bool) {
+func (t *Txn) OpenToCopy(key []byte) (it Item, heat Heat, found bool) {
 	l, r := t.readable(key)
 	if l == 0 {
-		return it, pages, 0, false
+		return it, 0, false
 	}
 
 	heat = t.s.heatForReplica(l, r, tickOf(t.Now()))
 
-	return t.lend(r), t.pagesOf(key, r), heat, true
+	return t.lend(r), heat, true
 }
 
 // heatForReplica is heatOf, but a spared record never idles as long as all of them fit into the share, and

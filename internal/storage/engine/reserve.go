@@ -17,16 +17,11 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 
 func (st *slotState) takesCopies() bool { return st.replica || st.reserve }
 
-// tellReserves is the consumer behind toReserves.
+// tellReserves is the consumer behind toReserves: a client has removed a key that an import window had yet to bring.
+// No entry goes here then, but a reserve still has one.
 func (s *shard) tellReserves(m *mutation) {
-	if s.slot(m.slot).win == nil {
-		return
-	}
-
-	for _, f := range s.feeds {
-		if f.to.ForReserves && f.to.Wants(m.slot) {
-			f.push(&mutation{key: m.key, slot: m.slot, db: m.db, event: EventDelete})
-			s.pending = true
-		}
+	routes := s.e.routes.Load()
+	if (routes != nil) && (s.slot(m.slot).win != nil) {
+		s.tellFollowers(routes, &mutation{key: m.key, h: m.h, slot: m.slot, db: m.db, event: EventDelete})
 	}
 }

@@ -175,7 +175,6 @@ func TestScanReturnsWhatStaysBesideWriters(t *testing.T) {
 					gone[string(ev.Key)] = true
 				}
 			}
-			f.Close()
 		}
 		missed := 0
 		for i := range stay {

@@ -26,7 +26,6 @@ type shardState struct {
 	_           [36]byte
 
 	mu      lock // guards all fields; readers without it (get.go) see what its version tells
-	pending bool // events were written during this hold: wake the feeds after it
 	lending bool // this hold has compressState.holdBytes
 
 	// Nearly every hold looks at these. They stand together, so that they take few cache lines: prefetch.go.
@@ -41,7 +40,7 @@ type shardState struct {
 	audit     *audit     // nil without an Auditor
 	undo      *Undo      // holds back what is told of the running hold's writes; nil without one
 	watched   watches    // nil if there is none
-	feeds     []*Feed    // replaced, never changed in place
+	wake      func()     // is called after this hold: see keylog.Routes
 	keys      int64      // entries of all its slots
 	book      *classBook // nil without classes: promise.go
 	txn       Txn
@@ -101,7 +100,7 @@ func (s *shard) init(e *Engine, id int, seed uint64) {
 }
 
 // unlock ends a hold: it evicts what waiting writers need, releases the lock and
-// wakes the readers of the feeds.
+// wakes who sends to the followers.
 func (s *shard) unlock() {
 	if s.e.deficit.Load() > 0 {
 		s.coverDeficit()
@@ -112,16 +111,14 @@ func (s *shard) unlock() {
 	if s.lending {
 		s.endLending()
 	}
-	if !s.pending {
+	wake := s.wake
+	if wake == nil {
 		s.mu.Unlock()
 		return
 	}
-	feeds := s.feeds
-	s.pending = false
+	s.wake = nil
 	s.mu.Unlock()
-	for _, f := range feeds {
-		f.to.Wake(s.id)
-	}
+	wake()
 }
 
 // unread stands for the current time before anybody has read the clock, which costs as much as

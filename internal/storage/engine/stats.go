@@ -61,7 +61,7 @@ type Stats struct {
 
 	OutsideBytes int64 // of MaxBytes, what BookOutside took away
 	WindowBytes  int64 // filters of import windows, beside MaxBytes
-	FeedBytes    int64 // events that change feeds can hold, beside MaxBytes
+	FeedBytes    int64 // the logs of the followers, beside MaxBytes
 	Policy       string
 	SmallShare   int                   // per cent of a shard that new keys have under s3fifo; it adapts
 	Classes      []eviction.ClassStats // nil without Options.Custom
@@ -99,8 +99,12 @@ func (e *Engine) Stats() Stats {
 		s.refreshSums()
 		s.sums.addTo(&r)
 		r.FreeBytes += s.queuedBytes() - s.sums.chainBytes - s.live - s.dead
-		for _, f := range s.feeds {
-			r.FeedBytes += f.holds()
+	}
+	if routes := e.routes.Load(); routes != nil {
+		for _, f := range routes.Followers {
+			if f != nil {
+				r.FeedBytes += f.Bytes()
+			}
 		}
 	}
 	r.ArenaBytes, r.OutsideBytes = e.used.Load(), e.outside.Load()

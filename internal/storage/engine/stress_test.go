@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // stress runs readers and writers of all kinds against everything that changes
@@ -20,6 +21,9 @@ import (
 // while its shard is held; so a reader may never see a number below one that
 // was acknowledged before it began, nor another key's value.
 type stress struct {
+	following sync.Mutex // one goroutine at a time reads a follower
+	follower  *keylog.Follower
+
 	t     *testing.T
 	e     *Engine
 	c     *clock
@@ -168,7 +172,7 @@ func (s *stress) txn(tx *Txn, r *rand.Rand, k int, key []byte, least uint64) {
 }
 
 // disturb changes what all keys share.
-func (s *stress) disturb(r *rand.Rand, feeds *[]*Feed) {
+func (s *stress) disturb(r *rand.Rand) {
 	e := s.e
 	slot := stressSlot(r.IntN(stressKeys))
 	switch r.IntN(16) {
@@ -194,17 +198,13 @@ func (s *stress) disturb(r *rand.Rand, feeds *[]*Feed) {
 		if r.IntN(50) == 0 {
 			s.c.add(maxEra + 1)
 		}
-	case 10, 11:
-		*feeds = append(*feeds, e.shards[r.IntN(e.Shards())].subscribe(&unheard))
-	case 12, 13:
-		if n := len(*feeds); n > 0 {
-			f := (*feeds)[n-1]
-			f.Drain()
-			if n > 4 {
-				f.Close()
-				*feeds = (*feeds)[:n-1]
-			}
+	case 10, 11, 12, 13:
+		s.following.Lock()
+		if (s.follower == nil) || (r.IntN(50) == 0) {
+			s.follower = follow(e, func(other uint16) bool { return other <= slot }, func() {})
 		}
+		drain(e, s.follower, func(keylog.Record) {})
+		s.following.Unlock()
 	case 14:
 		e.OpenWindow(slot, 1+r.IntN(200))
 		e.Window(slot)
@@ -233,13 +233,9 @@ func runStress(t *testing.T, seed uint64, shards, workers, rounds int, closing b
 	for w := range 2 {
 		others.Go(func() {
 			r := rand.New(rand.NewPCG(seed, uint64(1000+w)))
-			var feeds []*Feed
 			for busy.Load() {
-				s.disturb(r, &feeds)
+				s.disturb(r)
 				runtime.Gosched()
-			}
-			for _, f := range feeds {
-				f.Close()
 			}
 		})
 	}

@@ -36,9 +36,7 @@ func newStringCopy(t testing.TB, size int) *stringCopy {
 	c.replica.SetServing(0, false)
 	c.replica.SetReplica(0, true)
 
-	if _, err := c.owner.SubscribeAll(unheard); err != nil {
-		t.Fatal(err)
-	}
+	followAll(c.owner)
 	hold(c.owner, 0, func(tx *Txn) { c.write(t, tx, []byte{1}, size-1) })
 
 	return c

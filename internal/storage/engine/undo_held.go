@@ -6,7 +6,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
-// What an undo log holds back. Feeds, watches, the Observer, the change log, fences and import
+// What an undo log holds back. Followers, watches, the Observer, the change log, fences and import
 // windows only need to know that a key has changed, so a key's changes collapse into a few flags,
 // and a loop of writes takes no memory. The Listener and subscribers hear everything, in its order.
 
@@ -22,7 +22,7 @@ type Outlet interface {
 type untold struct {
 	basis      int64     // see mutation
 	to         audience  // of all its mutations
-	event      EventKind // for watchers and feeds; 0: none
+	event      EventKind // for watchers and followers; 0: none
 	written    bool      // see mutation
 	blind      bool
 	edited     bool    // in more than its deadline
@@ -312,9 +312,9 @@ func (u *Undo) tellChange(k *saved) {
 func (u *Undo) tellOfKey(k *saved, t told) {
 	switch t.kind {
 	case toldExpiry:
-		u.deliver(k, toWatchers|toFeeds, EventExpire, 0)
+		u.deliver(k, toWatchers|toFollowers, EventExpire, 0)
 	case toldEviction:
-		u.deliver(k, toWatchers|toFeeds, EventEvict, 0)
+		u.deliver(k, toWatchers|toFollowers, EventEvict, 0)
 	default:
 		u.e.announce(k.slot, k.db, u.operations[t.operation], k.key())
 	}
@@ -336,7 +336,7 @@ func (u *Undo) tellEvent(k *saved) {
 		if l != 0 {
 			deadline = s.deadline(r)
 		}
-		u.deliver(k, toWatchers|toFeeds, k.event, deadline)
+		u.deliver(k, toWatchers|toFollowers, k.event, deadline)
 	}
 	if k.readAfter {
 		u.outlet.Read(k.key())

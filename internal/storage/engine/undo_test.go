@@ -7,16 +7,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // listeners is everybody who hears of changes, on an engine with the keys 0 to 5, of which the even
 // ones exist. Key i is in slot i.
 type listeners struct {
-	e     *Engine
-	feeds []*recorder
-	watch Watch
-	heard map[string]bool // what does not depend on order or number
-	order []string        // operations and messages
+	e        *Engine
+	follower *keylog.Follower
+	watch    Watch
+	heard    map[string]bool // what does not depend on order or number
+	order    []string        // operations and messages
 }
 
 const audienceKeys = 6
@@ -40,9 +42,7 @@ func newListeners(t *testing.T) *listeners {
 	for i := range audienceKeys {
 		e.OpenWindow(uint16(i), 100)
 	}
-	for i := range e.shards {
-		a.feeds = append(a.feeds, e.shards[i].recordEvents())
-	}
+	a.follower = followAll(e)
 	e.Observe(a)
 	e.Listen(a)
 	e.Audit(listenersAuditor{a})
@@ -89,12 +89,7 @@ func (a listenersAuditor) Edited(e *Edit) {
 
 // gather adds those who have to be asked, and returns the entries.
 func (a *listeners) gather() (entries []string) {
-	for _, f := range a.feeds {
-		events := f.Read()
-		for _, event := range events {
-			a.note("feed", event.Key)
-		}
-	}
+	drain(a.e, a.follower, func(r keylog.Record) { a.note("follower", r.Name) })
 	for i := range audienceKeys {
 		for _, c := range a.e.Changes(uint16(i), false).Keys {
 			a.note(fmt.Sprint("change log, written: ", c.Written != 0), keyOfListeners(i))

@@ -143,6 +143,7 @@ func (w *world) play(a Act) {
 	if verbs[a.Verb].do(w, a) {
 		w.count("act " + a.Verb)
 	}
+	w.checkPositions()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

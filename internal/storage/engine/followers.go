@@ -1,0 +1,163 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
+)
+
+// Other nodes keep copies of this one's slots. Each change of such a slot gets a stamp, and a record in the log of
+// each follower (package keylog). The shard's lock guards those logs. So whoever holds it and finds no record
+// waiting has sent the shard as it is at that moment, and no half of a transaction.
+
+// Stamps returns the clock of the changes.
+func (e *Engine) Stamps() *keylog.Clock { return &e.stamps }
+
+// Route says who follows which slot from now on; nil: nobody.
+func (e *Engine) Route(routes *keylog.Routes) { e.routes.Store(routes) }
+
+// isFollowed reports whether the changes of a slot are logged for anybody.
+func (e *Engine) isFollowed(slot uint16) bool {
+	routes := e.routes.Load()
+
+	return (routes != nil) && routes.Some.Has(slot)
+}
+
+// tellFollowers is the consumer behind toFollowers.
+func (s *shard) tellFollowers(routes *keylog.Routes, m *mutation) {
+	c := keylog.Change{Key: m.key, Hash: m.h, Slot: m.slot, DB: m.db}
+	if s.outdatesCopies(m) {
+		c.Flags |= keylog.Outdates
+	}
+	if m.event == EventTTL {
+		c.Flags |= keylog.Redated
+	}
+
+	// During an import, a key that is absent here may have a value elsewhere.
+	fetched := (m.effect == created) && (m.origin == byHandoff)
+	if fetched || ((m.effect == created) && (s.windows == 0)) {
+		c.Flags |= keylog.Created
+	}
+	if fetched {
+		c.Flags |= keylog.Fetched
+	}
+	if fetched && !m.paged && !s.hasClass(&c) {
+		c.Flags |= keylog.Echo
+	}
+
+	s.logForAll(routes, &c)
+}
+
+// tellFollowersOfFlush gives each followed slot of the shard a record. name is that of a whole database, or empty for all.
+func (s *shard) tellFollowersOfFlush(name []byte) {
+	routes := s.e.routes.Load()
+	if routes == nil {
+		return
+	}
+
+	for i := range s.slots {
+		s.logForAll(routes, &keylog.Change{Key: name, Slot: s.slotNumber(i), Flags: keylog.Flush | keylog.Outdates})
+	}
+}
+
+func (s *shard) logForAll(routes *keylog.Routes, c *keylog.Change) {
+	places := &routes.Slots[c.Slot]
+	for place, i := range places {
+		if (i == 0) || slices.Contains(places[:place], i) {
+			continue
+		}
+
+		f := routes.Followers[i]
+		if !f.IsBehind(s.id) {
+			s.wake = routes.Wake
+		}
+		s.logFor(f, c)
+	}
+}
+
+func (s *shard) logFor(f *keylog.Follower, c *keylog.Change) {
+	if f.Crowded() && s.hasClass(c) {
+		c.Flags |= keylog.Class
+	}
+
+	// The coarse clock is good enough but for the first record, from which the follower's lag counts.
+	millis := s.e.clock.now.Load()
+	if !s.e.clock.runs() || !f.IsBehind(s.id) {
+		millis = s.e.now()
+	}
+	if f.Note(s.id, c, millis) {
+		return
+	}
+
+	left := keylog.LeftOut{Fingerprint: fingerprintOf(c.DB, c.Key), Slot: c.Slot, Flags: c.Flags}
+	if (s.book != nil) && !s.hasClass(c) {
+		left.Classless = s.book.digest
+	}
+	f.OnLeftOut(left)
+}
+
+func (s *shard) hasClass(c *keylog.Change) bool {
+	return (s.book != nil) && (s.book.of(c.DB, c.Key) != noClass)
+}
+
+// ClassesIfSame returns the test for a key with a class, if the classes are those of a keylog.LeftOut at another node.
+// Otherwise it returns nil.
+func (e *Engine) ClassesIfSame(digest uint32) func(db DB, key []byte) bool {
+	classes := e.promises.Load()
+	if (classes == nil) || (classes.digest != digest) {
+		return nil
+	}
+
+	return func(db DB, key []byte) bool { return classes.of(db, key) != noClass }
+}
+
+// ShrinkLogs gives back the memory that the logs of a follower have not needed since the last call. It passes over busy shards.
+func (e *Engine) ShrinkLogs(f *keylog.Follower) {
+	for shard := range f.Holding() {
+		if s := &e.shards[shard]; s.mu.TryLock() {
+			f.Shrink(shard)
+			s.unlock()
+		}
+	}
+}
+
+// EachUnconfirmed calls fn for the records that a follower has not confirmed, under the lock of their shard.
+// taken says that the record has been read for it.
+func (e *Engine) EachUnconfirmed(f *keylog.Follower, fn func(r keylog.Record, taken bool)) {
+	for shard := range f.Holding() {
+		s, _ := e.hold(uint16(shard))
+		for r, taken := range f.Unconfirmed(shard) {
+			fn(r, taken)
+		}
+		s.unlock()
+	}
+}
+
+// Enter turns a hold to another slot of the same shard.
+func (t *Txn) Enter(slot uint16) {
+	t.check()
+	t.slot = slot
+	t.st = t.s.slot(slot)
+}
+
+// changeOf describes a name of the held slot.
+func (t *Txn) changeOf(name []byte) keylog.Change {
+	db, key := dbkey.Split(name)
+	t.Select(db)
+
+	return keylog.Change{Key: key, Hash: t.hash(key), Slot: t.slot, DB: db}
+}
+
+// WaitsFor tells whether a key of the held slot has a record that has yet to be sent to a follower.
+func (t *Txn) WaitsFor(f *keylog.Follower, name []byte) bool {
+	c := t.changeOf(name)
+
+	return f.Waits(t.s.id, &c)
+}
+
+// Repeat gives a key of the held slot a record for one follower, although it has not changed.
+func (t *Txn) Repeat(f *keylog.Follower, name []byte) {
+	c := t.changeOf(name)
+	t.s.logFor(f, &c)
+}
