@@ -43,6 +43,9 @@ func (d *Dispatcher) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcom
 	}
 
 	keys := r.lacking(nil, tx)
+	if isScript && (len(keys) > 0) && (len(r.script.lacked) > 0) {
+		window.NoteScriptWait()
+	}
 
 	switch {
 	case len(keys) == 0 && isScript && r.script.runsInCircles():

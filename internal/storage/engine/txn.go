@@ -285,7 +285,7 @@ func (t *Txn) Untouched(key []byte) bool {
 	h := t.hash(key)
 	t.check()
 	l, _, _ := t.s.alive(t.slot, t.tag, h, key, t.now)
-	return l == 0 && t.st.win != nil && !t.st.win.refuses(t.db, h, key) && !t.s.undo.hidesFromWindow(h, key)
+	return l == 0 && t.st.win != nil && t.st.win.mayBring(t.db, h, key) && !t.s.undo.hidesFromWindow(h, key)
 }
 
 // MarkTouched makes Untouched false for key until the window is opened anew:

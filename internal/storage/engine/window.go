@@ -49,7 +49,8 @@ type window struct {
 	purged  []Purge  // since it opened
 	replace bool     // see ReplaceInWindow
 
-	listsFrom int64 // see DivideLog
+	listsFrom int64                         // see DivideLog
+	mayCome   func(fingerprint uint32) bool // see NarrowWindow; nil: any key may
 
 	opened  int64   // when the earliest window was
 	earlier *window // what was touched before RenewWindow
@@ -212,6 +213,7 @@ func (e *Engine) RenewWindow(slot uint16, continued bool) (gen uint64) {
 	if old == nil {
 		return 0
 	}
+	old.mayCome = nil
 
 	i := e.place(slot)
 	listed := s.log.unlisted != nil && s.log.unlisted[i] < old.opened
@@ -226,6 +228,22 @@ func (e *Engine) RenewWindow(slot uint16, continued bool) (gen uint64) {
 	}
 
 	return st.win.gen
+}
+
+// NarrowWindow says which keys the window of that number may still bring. Others are Untouched no more, until RenewWindow.
+// mayCome is called under the shard lock.
+func (e *Engine) NarrowWindow(slot uint16, gen uint64, mayCome func(fingerprint uint32) bool) {
+	s, st := e.hold(slot)
+	defer s.unlock()
+
+	if (st.win != nil) && (st.win.gen == gen) {
+		st.win.mayCome = mayCome
+	}
+}
+
+// mayBring tells whether a key is worth waiting for.
+func (w *window) mayBring(db DB, h uint64, key []byte) bool {
+	return !w.refuses(db, h, key) && ((w.mayCome == nil) || w.mayCome(fingerprintOf(db, key)))
 }
 
 // ReplaceInWindow lets what the open window of slot brings replace entries from before it.
