@@ -16,7 +16,7 @@ func (n *Node) noteStart(start *handoff.Start) {
 	switch {
 	case awaits && !awaited:
 		left := time.Duration(start.Until-n.eng.Now()) * time.Millisecond
-		n.log.Info("all nodes were stopped; until they are back, reads that miss a key of a class get "+replycode.Starting,
+		n.log.Info("all nodes were stopped; until they are back, commands that must not take their key for absent get "+replycode.Starting,
 			"for_at_most", left.String())
 	case awaited && start == nil:
 		n.log.Warn("not all nodes are back within await-members; their keys are misses now, see `ringcache cluster status`",
@@ -24,4 +24,11 @@ func (n *Node) noteStart(start *handoff.Start) {
 	case awaited && !awaits:
 		n.log.Info("all nodes that were stopped are back")
 	}
+}
+
+// lacksMajority tells whether most members may be serving on the other side of a cut.
+func (n *Node) lacksMajority() bool {
+	view, absent := n.absent.Read()
+
+	return (view != nil) && absent.Outnumbers(view.Len(), n.clock.Now())
 }

@@ -30,6 +30,7 @@ func (n wiring) openDispatcher() service.Service {
 			Gate:           n.gate,
 			ReplacedWithin: n.ReplacedWithin,
 			StartOfAll:     &n.startOfAll,
+			Blindness:      &n.blindness,
 			Imports:        n.transfer,
 			Rules:          n.protect,
 		},

@@ -108,7 +108,7 @@ func (s *Service) setWeight(user, text string) error {
 // CheckWeight warns if this node has too little memory for its share.
 func (s *Service) CheckWeight() {
 	nodes := s.Nodes()
-	if i := slices.IndexFunc(nodes, func(e controlapi.Node) bool { return e.Self }); i >= 0 {
+	if i := slices.IndexFunc(nodes, func(e controlapi.Node) bool { return e.Self }); (i >= 0) && (nodes[i].Role == "") {
 		if note := controlapi.MemoryNote(&nodes[i], nodes); note != "" {
 			e := event.New(event.WeightTooHigh, nodes[i].Addr, nodes[i].Weight)
 			e.Text = note // with the advice

@@ -3,34 +3,43 @@ package dispatch
 import (
 	"strconv"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
-// This file is the setting await-members. While all nodes start, a key may be in the file of one that is not back.
-// An application would take the miss for a logout, and its renewal would be logged as a change, which removes the saved
-// key when that file arrives. So such a command is refused before it runs, and leaves no trace.
+// This file is the setting await-members. At times a miss does not show that a key is absent. While all nodes start, it may be in
+// the file of one that is not back (handoff/awaiting.go). And a node that hears no majority serves slots whose keys are on
+// the other side (handoff/minority.go).
 //
-// Only keys of a class are concerned: the others can be loaded again, and an error would cost more than the miss.
-// The barrier says for how long (handoff/awaiting.go). At all other times a request pays one atomic load.
+// An application would take the miss for a logout, or for a lock that is free. So such a command is refused before it runs, and
+// leaves no trace. That goes for all that depend on whether their key exists, and for reads of a key with a class.
+// Other keys can be loaded again, and an error would cost more than the miss.
+//
+// At all other times a request pays two atomic loads.
+
+// awaitsMembers tells whether any miss may be refused.
+func (d *Dispatcher) awaitsMembers() bool {
+	return (d.guards.StartOfAll.Load() != nil) || d.guards.Blindness.Any()
+}
 
 // mayRefuseMiss tells whether a read of a key has to take the lock, under which refusesMiss decides.
 func (d *Dispatcher) mayRefuseMiss(db dbkey.DB, key []byte) bool {
-	return d.guards.StartOfAll.Load() != nil && d.eng.InKeyClass(db, key)
+	return d.awaitsMembers() && d.eng.InKeyClass(db, key)
 }
 
-// refusesMiss answers a request with an error if it is a read or a renewal of a key that may still arrive.
+// refusesMiss answers a request with an error if it needs a key that another node may have.
 func (d *Dispatcher) refusesMiss(r *request, tx *engine.Txn) bool {
-	return d.guards.StartOfAll.Load() != nil && d.refuseInStart(r, tx, nil)
+	return d.awaitsMembers() && d.refuseUnknownKey(r, tx, nil)
 }
 
 // refusesMissIn is refusesMiss for a transaction, which is refused as a whole.
 func (d *Dispatcher) refusesMissIn(t Transaction, tx *engine.Txn, w *resp.Writer) bool {
-	if tx == nil || d.guards.StartOfAll.Load() == nil {
+	if tx == nil || !d.awaitsMembers() {
 		return false
 	}
 
@@ -40,10 +49,10 @@ func (d *Dispatcher) refusesMissIn(t Transaction, tx *engine.Txn, w *resp.Writer
 
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
-		if d.refuseInStart(&request{db: t.DB(i), cmd: cmd, args: args, w: w}, tx, written) {
+		if d.refuseUnknownKey(&request{db: t.DB(i), cmd: cmd, args: args, w: w}, tx, written) {
 			return true
 		}
-		if !cmd.MayWrite() || exec.ReadsOrRenews(d.eng, cmd, args) {
+		if !cmd.MayWrite() || (exec.CostOfMiss(d.eng, cmd, args) != exec.MissIsFree) {
 			continue
 		}
 
@@ -55,17 +64,17 @@ func (d *Dispatcher) refusesMissIn(t Transaction, tx *engine.Txn, w *resp.Writer
 	return false
 }
 
-// refuseInStart writes the refusal of a command, if it is due. written has the names of keys that will
+// refuseUnknownKey writes the refusal of a command, if it is due. written has the names of keys that will
 // have been changed before the command runs.
-func (d *Dispatcher) refuseInStart(r *request, tx *engine.Txn, written map[string]bool) bool {
-	start := d.guards.StartOfAll.Load()
-	if start == nil {
+func (d *Dispatcher) refuseUnknownKey(r *request, tx *engine.Txn, written map[string]bool) bool {
+	cost := exec.CostOfMiss(d.eng, r.cmd, r.args)
+	if cost == exec.MissIsFree {
 		return false
 	}
 
-	left := start.Until - d.eng.Now()
-	if left <= 0 || !exec.ReadsOrRenews(d.eng, r.cmd, r.args) {
-		return false
+	// The SDK needs these to store what it has loaded. Without them, the database would get every read of the slot.
+	if (r.cmd.ID == command.Set) && loader.IsBookkeeping(r.args[1], r.args[2]) {
+		cost = exec.MissIsALoad
 	}
 
 	tx.Select(r.db)
@@ -73,24 +82,38 @@ func (d *Dispatcher) refuseInStart(r *request, tx *engine.Txn, written map[strin
 
 	for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
 		key := r.args[k]
-		if !d.eng.InKeyClass(r.db, key) || !mayArrive(tx, key, start) || written[string(dbkey.Name(r.db, key))] {
+		if ((cost == exec.MissIsALoad) && !d.eng.InKeyClass(r.db, key)) || written[string(dbkey.Name(r.db, key))] {
 			continue
 		}
 
-		r.w.Error(replycode.Starting + " the nodes are starting, and the key may be in the file of one of them; nothing was executed, " +
-			"try again; await-members ends this within " + strconv.FormatInt((left+999)/1000, 10) + "s")
-
-		return true
+		if why := d.whyUnknown(tx, key); why != "" {
+			r.w.Error(replycode.Starting + " " + why)
+			return true
+		}
 	}
 
 	return false
 }
 
-// mayArrive tells whether a key is missing only for now.
-func mayArrive(tx *engine.Txn, key []byte, start *handoff.Start) bool {
-	if start.Awaiting {
-		return tx.MissesUnchanged(key, start.Since)
+// whyUnknown returns the text of the refusal if a key is missing only for now, and otherwise "".
+func (d *Dispatcher) whyUnknown(tx *engine.Txn, key []byte) string {
+	if since := d.guards.Blindness.Since(d.eng.Sharding.Slot(key)); (since != 0) && tx.MissesUnchanged(key, since) {
+		return "the nodes are apart, and the key may be at one that this node does not reach; nothing was executed, try again; " +
+			"this ends when most nodes are back, by `ringcache cluster forget` for those that are gone, or after an hour"
 	}
 
-	return tx.Untouched(key) // all files are back, but its import has been slow
+	start := d.guards.StartOfAll.Load()
+	if start == nil {
+		return ""
+	}
+
+	// Once all files are back, a key can only be late in its import.
+	left := start.Until - d.eng.Now()
+	mayArrive := (start.Awaiting && tx.MissesUnchanged(key, start.Since)) || (!start.Awaiting && tx.Untouched(key))
+	if (left <= 0) || !mayArrive {
+		return ""
+	}
+
+	return "the nodes are starting, and the key may be in the file of one of them; nothing was executed, " +
+		"try again; await-members ends this within " + strconv.FormatInt((left+999)/1000, 10) + "s"
 }

@@ -22,7 +22,7 @@
 //	|  importKeys    keys that are still at the previous owner: fetch them, unlocked |
 //	|  refuseWrite   a write while the cluster stops: CLUSTERDOWN                    |
 //	|  overtakes     a write from before a standstill: ask who served meanwhile      |
-//	|  refusesMiss   a miss of a session while all nodes start: RCSTARTING           |
+//	|  refusesMiss   a miss that proves nothing, as while all start: RCSTARTING      |
 //	|  runProtected  the stampede rules, before and after the handler                |
 //	+--------------------------------------------------------------------------------+
 //	        |

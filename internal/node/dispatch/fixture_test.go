@@ -78,6 +78,7 @@ func partsOf(ctx context.Context, t testing.TB) Parts {
 			Stopping:   func() bool { return false },
 			Gate:       replacement.NewGate(clock, 0),
 			StartOfAll: new(atomic.Pointer[handoff.Start]),
+			Blindness:  new(handoff.Blindness),
 			Imports:    imports,
 			Rules:      noRules(ctx, eng),
 		},

@@ -71,7 +71,7 @@ var guards = map[string]guard{
 	"stopping":      {by: []string{"Stopping", "refuseWrite"}, try: tryStopping},
 	"standstill":    {by: []string{"Gate"}, try: tryStandstill},
 	"late-write":    {by: []string{"ReplacedWithin", "overtakes"}, try: tryLateWrite},
-	"await-members": {by: []string{"StartOfAll", "refusesMiss"}, setup: setup{starting: true}, try: tryAwaitMembers},
+	"await-members": {by: []string{"StartOfAll", "Blindness", "refusesMiss"}, setup: setup{starting: true}, try: tryAwaitMembers},
 	"import":        {by: []string{"Imports", "importKeys"}, setup: setup{importing: true}, try: tryImport},
 	"collapse":      {by: []string{"Rules", "Concerns", "runProtected"}, setup: setup{rule: stampedeRule}, try: tryCollapse},
 	"holdoff":       {by: []string{"Rules", "Concerns", "runProtected"}, setup: setup{rule: stampedeRule}, try: tryHoldoff},

@@ -64,6 +64,8 @@ type Guards struct {
 	ReplacedWithin func(ctx context.Context, d time.Duration) bool
 	// StartOfAll is set while the nodes start after a stop of all. It is only read here.
 	StartOfAll *atomic.Pointer[handoff.Start]
+	// Blindness has the slots that this node serves in a minority, without any copy. It is only read here.
+	Blindness *handoff.Blindness
 	// Imports knows the slots whose keys may still be at a previous owner, and fetches those.
 	Imports *transfer.Transfer
 	// Rules are the stampede rules.

@@ -25,26 +25,34 @@ func viewOf(t *testing.T, members terms) *topology.View {
 }
 
 func TestOnlyANodeThatHasTakenOverRaisesItsTerm(t *testing.T) {
+	serving := State{Serving: true}
+
 	for name, c := range map[string]struct {
-		views   []terms // of node 2
-		serving bool
-		want    uint32 // 0: it announces nothing
+		views []terms // of node 2
+		state State
+		want  uint32
 	}{
-		"a replica":                          {[]terms{{1: 1, 2: 0}}, false, 0},
-		"the first owner":                    {[]terms{{2: 0, 3: 0}}, true, 1},
-		"an owner whose term is the highest": {[]terms{{1: 4, 2: 5}}, true, 0},
-		"an owner that has a rival":          {[]terms{{2: 5, 3: 5}}, true, 6},
-		"a successor":                        {[]terms{{1: 4, 2: 0, 3: 0}, {2: 0, 3: 0}}, true, 5},
-		"a successor that is not agreed to":  {[]terms{{1: 4, 2: 0, 3: 0}, {2: 0, 3: 0}}, false, 0},
-		"the survivor of two":                {[]terms{{1: 4, 2: 0}, {2: 0}}, true, 5},
-		"one of three that is cut off":       {[]terms{{1: 4, 2: 0, 3: 0}, {2: 0}}, true, 0},
-		"a node that has met nobody":         {[]terms{{2: 0}}, true, 0},
+		"a replica":                          {[]terms{{1: 1, 2: 0}}, State{}, 0},
+		"a former owner":                     {[]terms{{1: 5, 2: 4, 3: 0}}, State{}, 4},
+		"the first owner":                    {[]terms{{2: 0, 3: 0}}, serving, 1},
+		"an owner whose term is the highest": {[]terms{{1: 4, 2: 5}}, serving, 5},
+		"an owner that has a rival":          {[]terms{{2: 5, 3: 5}}, serving, 6},
+		"a successor":                        {[]terms{{1: 4, 2: 0, 3: 0}, {2: 0, 3: 0}}, serving, 5},
+		"a successor that is not agreed to":  {[]terms{{1: 4, 2: 0, 3: 0}, {2: 0, 3: 0}}, State{}, 0},
+		"the survivor of two":                {[]terms{{1: 4, 2: 0}, {2: 0}}, serving, 5},
+		"the last survivor of three":         {[]terms{{1: 4, 2: 0, 3: 0}, {1: 4, 2: 0}, {2: 0}}, serving, 5},
+		"one of two that is cut off":         {[]terms{{1: 4, 2: 0}, {2: 0}}, State{Serving: true, SilentTerm: 4}, 0},
+		"the same, once a client writes":     {[]terms{{1: 4, 2: 0}, {2: 0}}, State{Serving: true, SilentTerm: 4, Written: true}, 5},
+		"one of three that is cut off":       {[]terms{{1: 4, 2: 0, 3: 0}, {2: 0}}, State{Serving: true, InMinority: true, SilentTerm: 4, Written: true}, 0},
+		"a node that has met nobody":         {[]terms{{2: 0}}, serving, 0},
 	} {
 		k := New(Parts{Self: topology.NodeID{2}})
 
 		var got uint32
 		for _, members := range c.views {
-			got, _ = k.next(viewOf(t, members), c.serving)
+			v := viewOf(t, members)
+			i, _ := v.Index(k.p.Self)
+			got = k.term(v, v.Member(i), c.state)
 		}
 
 		if got != c.want {

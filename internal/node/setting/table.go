@@ -259,7 +259,7 @@ func memoryKeys(v *Values, p *Process) []Key {
 		{Name: "serve-unverified", Default: "off", Example: "on", Kind: toggle(&v.ServeUnverified),
 			Usage: "serve the entries of a warm file for five to ten minutes even if a missing node may have changed them; by default they are withheld until it is back"},
 		{Name: "await-members", Default: "20s", Example: "1m", Kind: durationOrNone(&v.AwaitMembers, 10*time.Minute), UnlessSame: "after a stop of all, some nodes let sessions miss sooner than others",
-			Usage: "after a stop of all nodes with data directories, reads and renewals that miss a key of a class get RCSTARTING until every node is back, for at most this long after the first began to serve; with 0 they miss, which ends sessions"},
+			Usage: "after a stop of all nodes with data directories, commands that miss a session, a lock or a counter get RCSTARTING until every node is back, for at most this long after the first began to serve; with 0 they take the key for absent, and so does a minority"},
 		{Name: "return-within", Default: "0", Example: "15m", Kind: duration(&v.ReturnWithin, 0, MaxReturnWithin), UnlessSame: "some nodes give up sooner than others on a node that saves, which costs keys",
 			Usage: "how long a node may take to save and load its warm file; the others wait so long before they evict for replicas of its cold keys, by default two minutes, and its file stays usable, by default for ten; crashes keep those defaults"},
 		{Name: "policy", Default: "s3fifo", Example: "lru", Kind: evictionPolicy(&v.Policy, p.Custom.PolicyNames()), serverDefault: true, UnlessSame: evictsByNode,

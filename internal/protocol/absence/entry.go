@@ -61,6 +61,8 @@ type Entry struct {
 	Seat float64
 	// Served is set if it has been beyond joining, so that clients may know its address.
 	Served bool
+	// Silent is set by NoteSilent.
+	Silent bool
 }
 
 // IsVacant tells whether it is out of the View, and nobody has taken its place.

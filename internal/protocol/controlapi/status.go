@@ -158,6 +158,10 @@ func weightNote(e *Node) string {
 // MemoryNote warns of a member that has less than two thirds of the memory per
 // weight that the median member has, and says which weight would fit.
 func MemoryNote(e *Node, nodes []Node) string {
+	if e.Role != "" {
+		return smallReplicaNote(e, nodes)
+	}
+
 	var perWeight []float64
 	for i := range nodes {
 		if n := &nodes[i]; n.Weight > 0 && n.Figures.MemoryLimit > 0 {
@@ -173,6 +177,17 @@ func MemoryNote(e *Node, nodes []Node) string {
 		return ""
 	}
 	return fmt.Sprintf("%s has too little memory for weight %g and will evict before the others: run `ringcache cluster weight %[1]s %.2[3]g`, or set weight to auto on every node", e.Addr, e.Weight, fits)
+}
+
+// smallReplicaNote is MemoryNote for an unsharded cluster, in which every member holds all keys, whatever its weight.
+func smallReplicaNote(e *Node, nodes []Node) string {
+	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Role == RolePrimary })
+	if (i < 0) || (e.Figures.MemoryLimit == 0) || (e.Figures.MemoryLimit >= nodes[i].Figures.MemoryLimit*9/10) {
+		return ""
+	}
+
+	return fmt.Sprintf("%s has less memory than the primary, %s, and cannot hold all of its keys: give all nodes the same max-memory",
+		e.Addr, nodes[i].Addr)
 }
 
 // Recall adds what the latest events say of members that died and are not back, and

@@ -35,6 +35,21 @@ func TestSmallNodeIsToldItsWeight(t *testing.T) {
 	}
 }
 
+func TestSmallReplicaIsToldOfMemoryAndNotOfWeight(t *testing.T) {
+	nodes := []Node{
+		{Addr: "small", Role: RoleReplica, Weight: 1, Figures: Figures{MemoryLimit: 32}},
+		{Addr: "first", Role: RolePrimary, Weight: 1, Figures: Figures{MemoryLimit: 256}},
+		{Addr: "large", Role: RoleReplica, Weight: 1, Figures: Figures{MemoryLimit: 1024}},
+	}
+
+	if got := MemoryNote(&nodes[0], nodes); !strings.Contains(got, "small has less memory than the primary, first") {
+		t.Errorf("%q", got)
+	}
+	if got := MemoryNote(&nodes[1], nodes) + MemoryNote(&nodes[2], nodes); got != "" {
+		t.Errorf("%q", got)
+	}
+}
+
 func TestStopObstacles(t *testing.T) {
 	for want, f := range map[string]Figures{"data-dir": {DrainLimitMS: 1}, "moving": {DrainLimitMS: 1, KeepsEntries: true, ChangesOpen: 1}} {
 		if got := StopObstacles([]Node{{Answers: true, State: "active", Figures: f}}, true); len(got) != 1 || !strings.Contains(got[0], want) {

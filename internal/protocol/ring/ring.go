@@ -46,9 +46,10 @@ type Node struct {
 	ID     string
 	Weight float64
 	Zone   string
-	// Boot and Term are those of a member. Only the placement of an unsharded cluster gets them.
-	Boot uint64
-	Term uint32
+	// Boot, Term and MemoryMiB are those of a member. Only the placement of an unsharded cluster gets them.
+	Boot      uint64
+	Term      uint32
+	MemoryMiB uint32
 }
 
 // Table holds the owner of every slot, as an index into the nodes or NoOwner.

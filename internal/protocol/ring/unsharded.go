@@ -38,8 +38,8 @@ const NameUnsharded = "unsharded"
 // because a program may have a placement of its own by that name, and the two must not form a cluster.
 const NameOneOwner = "unsharded:one-slot"
 
-// oneOwner gives all slots to the node with the highest term, and among equals to the process that has run longest.
-// So a node that starts or returns takes nothing from the present owner.
+// oneOwner gives all slots to the node with the highest term, so a node that starts or returns takes nothing from the
+// present owner. Among equals it chooses the most memory, which has room for all keys, and then the process that has run longest.
 type oneOwner struct{}
 
 func (oneOwner) Name() string { return NameOneOwner }
@@ -61,6 +61,8 @@ func (n *Node) outranks(other *Node) bool {
 	switch {
 	case n.Term != other.Term:
 		return n.Term > other.Term
+	case n.MemoryMiB != other.MemoryMiB:
+		return n.MemoryMiB > other.MemoryMiB
 	case n.Boot != other.Boot:
 		return n.Boot < other.Boot
 	}

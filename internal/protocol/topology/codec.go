@@ -17,13 +17,13 @@ import (
 //	view    = version(1) placement tokens(varint) bound(8)
 //	          members(varint) { length(varint) member } pins(varint) { pin }
 //	member  = id(20) boot(8) sequence(8) state(1) weight(8) progress(8)
-//	          port(2) zone host gossip [oldWeight(8)] [term(4)]
+//	          port(2) zone host gossip [oldWeight(8)] [term(4) memory(4)]
 //	pin     = slot(2) id(20)
 //
 // Members are sorted by ID and pins by slot, those of one slot from the last choice
 // to the first. oldWeight is there if the member is Weighing; an active member on
 // its way without it has the weight that it says, as members before that field
-// had. term is there unless it is 0. A later minor version may append fields to a member, behind term, or to
+// had. term and memory are there unless both are 0. A later minor version may append fields to a member, behind them, or to
 // the view: they are skipped. Skipped fields are lost when the view is encoded
 // again, so that its hash is another one then.
 const (
@@ -55,8 +55,9 @@ func appendMember(dst []byte, m *Member) []byte {
 	if m.Weighing() {
 		dst = binary.BigEndian.AppendUint64(dst, math.Float64bits(m.OldWeight))
 	}
-	if m.Term != 0 {
+	if (m.Term != 0) || (m.MemoryMiB != 0) {
 		dst = binary.BigEndian.AppendUint32(dst, m.Term)
+		dst = binary.BigEndian.AppendUint32(dst, m.MemoryMiB)
 	}
 	return dst
 }
@@ -169,8 +170,9 @@ func (d *decoder) view() (p Params, members []Member, pins []ring.Pin) {
 		size := d.number("size of a member", maxRecord)
 		record := decoder{rest: d.take(size)}
 		record.member(&members[i])
-		if (p.Sharding() == ring.Unsharded) && (len(record.rest) >= 4) {
+		if (p.Sharding() == ring.Unsharded) && (len(record.rest) >= 8) {
 			members[i].Term = binary.BigEndian.Uint32(record.take(4))
+			members[i].MemoryMiB = binary.BigEndian.Uint32(record.take(4))
 		}
 		if record.err != nil {
 			d.fail(fmt.Errorf("member %d: %w", i, record.err))

@@ -73,7 +73,9 @@ type Member struct {
 	OldWeight float64 `json:"old_weight,omitempty"`
 	// Term is 0, but in an unsharded cluster: there a node that has taken the slots over raises it above all others.
 	Term uint32 `json:"term,omitempty"`
-	Zone string `json:"zone,omitempty"`
+	// MemoryMiB is 0 too, but there: of two nodes with the same term, the one with the higher limit is the next owner.
+	MemoryMiB uint32 `json:"memory_mib,omitempty"`
+	Zone      string `json:"zone,omitempty"`
 	// Host is the advertised IP or host name of the data port.
 	Host string `json:"host"`
 	Port uint16 `json:"port"`

@@ -136,6 +136,12 @@ func (e *envelope) jittered(d time.Duration, fraction float64) time.Duration {
 // IsEnvelope reports whether a value that begins with head may be an entry of a typed cache.
 func IsEnvelope(head []byte) bool { return len(head) > fixedHeader && head[0] == format1 }
 
+// IsBookkeeping reports whether a conditional SET is a loader's claim of a lease, or gives a tag its first version.
+// Neither does harm if the key exists elsewhere: a value is loaded twice, or loaded again.
+func IsBookkeeping(key, value []byte) bool {
+	return IsLease(value) || bytes.HasPrefix(key, []byte(tagPrefix))
+}
+
 // IsLease reports whether a value is the marker of a load under way; 32 bytes of it are enough to tell.
 func IsLease(value []byte) bool {
 	if plainKind(value) == kindLease {

@@ -16,9 +16,21 @@ var fieldUnits = [command.NumCommands]expireUnit{
 	command.HPExpire: relMillis, command.HPExpireAt: absMillis,
 }
 
-// ReadsOrRenews reports whether a command only reads its keys or gives them a later end, so that it is meant to
-// leave a missing key alone. EXPIRE with a time that has passed is a delete, and a script may do anything.
-func ReadsOrRenews(eng *engine.Engine, cmd *command.Command, args [][]byte) bool {
+// MissCost says what it costs if a command takes a key for absent that exists elsewhere.
+type MissCost uint8
+
+const (
+	// MissIsFree is for commands that replace or invalidate a key, whatever it holds.
+	MissIsFree MissCost = iota
+	// MissIsALoad is for reads. The application loads the value again, if it can: a session would end.
+	MissIsALoad
+	// MissIsWrong is for commands that depend on whether the key exists. A lock would be granted twice, a counter
+	// begin anew, a hash lose its other fields, and a renewal remove the key when the nodes meet.
+	MissIsWrong
+)
+
+// CostOfMiss classifies a command. EXPIRE with a time that has passed is a delete, and a script may do anything.
+func CostOfMiss(eng *engine.Engine, cmd *command.Command, args [][]byte) MissCost {
 	if cmd.Subs != nil && len(args) > 1 {
 		if sub := cmd.Sub(args[1]); sub != nil {
 			cmd = sub
@@ -26,17 +38,24 @@ func ReadsOrRenews(eng *engine.Engine, cmd *command.Command, args [][]byte) bool
 	}
 
 	switch id := cmd.ID; {
-	case id.Is(command.Script):
-		return false
-	case cmd.Flags.Has(command.ReadOnly), id == command.Persist, id == command.HPersist, id == command.GetEx, id == command.HGetEx:
-		return true
-	case id.Is(command.ChangesTTL), fieldUnits[id] != noExpire:
-		return !hasPassed(eng, args[2], cmp.Or(units[id], fieldUnits[id]))
+	case id.Is(command.Script), id == command.Exists, id == command.Persist, id == command.HPersist:
+		return MissIsWrong
+	case cmd.Flags.Has(command.ReadOnly), id == command.GetEx, id == command.HGetEx:
+		return MissIsALoad
 	case id == command.RingMeta:
-		return metaReadsOrRenews(args[3], args[5:])
+		return costOfMetaMiss(args[3], args[5:])
+	case id.Is(command.ChangesTTL), fieldUnits[id] != noExpire:
+		if hasPassed(eng, args[2], cmp.Or(units[id], fieldUnits[id])) {
+			return MissIsFree
+		}
+		return MissIsWrong
+	case !cmd.Flags.Has(command.Write), cmd.Overwrites(args), id.Is(command.Invalidates):
+		return MissIsFree
+	case id == command.RingOffer, id == command.RingLatch: // moving in has its own rules for absent keys
+		return MissIsFree
 	}
 
-	return false
+	return MissIsWrong
 }
 
 // hasPassed reports whether an argument is a time that is not in the future.
@@ -58,9 +77,20 @@ func hasPassed(eng *engine.Engine, arg []byte, unit expireUnit) bool {
 	return false
 }
 
-// metaReadsOrRenews is ReadsOrRenews for memcached's meta commands. The flag N creates a missing key.
-func metaReadsOrRenews(verb []byte, flags [][]byte) bool {
-	creates := func(flag []byte) bool { return bytes.HasPrefix(flag, []byte("N")) }
+// costOfMetaMiss is CostOfMiss for memcached's meta commands.
+func costOfMetaMiss(verb []byte, flags [][]byte) MissCost {
+	has := func(prefix string) bool {
+		return slices.ContainsFunc(flags, func(flag []byte) bool { return bytes.HasPrefix(flag, []byte(prefix)) })
+	}
 
-	return string(verb) == "me" || (string(verb) == "mg" && !slices.ContainsFunc(flags, creates))
+	// The flag N of a get creates a lease, which only says who loads the value.
+	isPlainSet := (string(verb) == "ms") && !has("C") && (!has("M") || has("MS") || has("Ms"))
+	switch {
+	case (string(verb) == "me") || (string(verb) == "mg"):
+		return MissIsALoad
+	case (string(verb) == "md") || isPlainSet:
+		return MissIsFree
+	}
+
+	return MissIsWrong
 }

@@ -89,6 +89,8 @@ func TestRefusedReadsAndRenewalsLeaveNoTrace(t *testing.T) {
 				"GETEX $s", "GETEX $s EX 60", "GETEX $s PERSIST", "RING META $s mg - v T60", "RING META $s me -",
 				"HGETALL $h", "HGET $h f", "HEXISTS $h f", "HEXPIRE $h 60 FIELDS 1 f", "HPERSIST $h FIELDS 1 f", "HGETEX $h EX 60 FIELDS 1 f",
 				"SMEMBERS $h", "LRANGE $h 0 -1", "ZSCORE $h f",
+				"SET lock:$s me NX", "INCR count:$s", "EXISTS lock:$s", "PEXPIRE lock:$s 5000", "HSET $h g v", "RING META lock:$s ms me ME",
+				"EVAL return(redis.call('incr',KEYS[1])) 1 count:$s",
 			} {
 				c.want("a", words.Replace(command), refused)
 			}
@@ -134,12 +136,14 @@ func TestKeysThatWereChangedInAStartOfAllAnswerNormally(t *testing.T) {
 		pass(10 * time.Millisecond)
 
 		c.want("a", "GET page:1", "nil")
-		c.want("a", "EXPIRE page:1 60", "0")
+		c.want("a", "GETEX page:1 EX 60", "nil")
 		c.want("a", "SET sess:50 new", "OK")
-		c.want("a", "SET sess:lock me NX", "OK")
-		c.want("a", "EVAL return(redis.call('exists',KEYS[1])) 1 sess:script", "0")
-		c.want("a", "RING META sess:lease mg - N30", "HD W")
-		if got := c.transact("a", "HSET sess:login f v", "EXPIRE sess:login 60", "HGET sess:login f"); got != "[1 1 v]" {
+		c.want("a", "SET sess:50 me NX", "nil")
+		c.want("a", "DEL lock", "0")
+		c.want("a", "SET lock me NX", "OK")
+		c.want("a", "EVAL return(redis.call('exists',KEYS[1])) 1 sess:0", "0")
+		c.want("a", "RING META page:lease mg - N30", "HD W")
+		if got := c.transact("a", "DEL sess:login", "HSET sess:login f v", "EXPIRE sess:login 60", "HGET sess:login f"); got != "[0 1 1 v]" {
 			c.t.Errorf("a login in a transaction has answered %q", got)
 		}
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -172,6 +173,8 @@ type awayValues struct {
 	since  map[string]bool   // written since the node was missed
 	n      int
 
+	inMinority bool // half of the nodes are away
+
 	kept, survived int
 }
 
@@ -201,10 +204,17 @@ func (w *awayValues) use(t *testing.T, n int, at ...string) {
 		case 4:
 			write("", "PEXPIRE", key, "-1")
 		case 5: // it was looked for and is absent, or replaced: either way the old one is gone
-			write(next, "SET", key, next, "XX")
-			if v := w.follow(at, "EXISTS", key); v.Int == 0 {
-				w.latest[key] = ""
+			v := w.follow(at, "SET", key, next, "XX")
+			switch {
+			case w.inMinority && strings.HasPrefix(v.Text(), "RCSTARTING"): // the old one must stay
+				continue
+			case v.Kind == resp.Error:
+				t.Fatalf("SET %s XX: %s", key, v.Text())
+			case v.IsNull():
+				next = ""
 			}
+			w.latest[key] = next
+			w.since[key] = true
 		default:
 			v := w.follow(at, "GET", key)
 			want, known := w.latest[key]
@@ -239,6 +249,7 @@ func (w *awayValues) run(t *testing.T, rounds int) {
 			gone = names[:2]
 		}
 		there := names[len(gone):]
+		w.inMinority = len(gone) == len(there)
 		clear(w.since)
 		for _, name := range gone {
 			s.Rumours.Deaf(s.ID(name), true)
