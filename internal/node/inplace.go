@@ -242,7 +242,7 @@ func (n *Node) joinInherited(ctx context.Context) bool {
 		return false
 	}
 	if len(n.o.Inherited.Members) == 0 { // it was alone, and goes on looking for its seeds in the background
-		n.watch.Stranded.NoteAttempt(n.o.Seeded, time.Now())
+		n.watch.TriedSeeds(n.o.Seeded)
 		return true
 	}
 

@@ -42,7 +42,7 @@ func (n *Node) openWatch() {
 }
 
 // AwaitFresh returns at once unless this process has stood still; then it returns when the
-// members have been asked, after two seconds at the latest.
+// members have been asked.
 func (n *Node) AwaitFresh() { _ = n.gate.Wait(n.ctx) }
 
 // doubtSessions tells the server that writes may have waited in its sockets. It holds them until ReplacedWithin has answered.

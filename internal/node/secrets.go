@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
@@ -32,7 +31,7 @@ func (n *Node) askSeeds(ctx context.Context) (int, error) {
 	defer n.secrets.Decided()
 
 	reached, err := n.membership().Join(ctx)
-	n.watch.Stranded.NoteAttempt((err != nil) && (n.View().Len() == 1), time.Now())
+	n.watch.TriedSeeds(err != nil)
 	if n.o.SeedWatch != nil && err != nil {
 		n.o.SeedWatch(err, membership.Rejected(err))
 	}

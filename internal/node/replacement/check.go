@@ -1,7 +1,6 @@
 package replacement
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -9,173 +8,218 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// This file is the check after a cut. seclusion.go says when it is due for a node without clients, and isolation.go for one with.
+// After a standstill the barrier alone can ask, since the View still has the members and their connections work. After
+// a cut the node may have dropped them all. So a check first asks witnesses, and learns from their answers whether it
+// may give up on the barrier after a second, or has to wait until they are back in its View.
+
+const (
+	// CheckWait is how long silent witnesses have to answer. It leaves a client time for its command within a timeout of one second.
+	CheckWait = timing.Nested
+	// rejoinLimit is how long a node waits for a member to which the link may work only in part.
+	rejoinLimit = timing.Call
+	// catchUpLimit bounds the time for which a replaced node refuses commands. A partition heals sooner, unless gossip
+	// stays cut, and then both sides have to serve.
+	catchUpLimit = timing.Patience
+)
+
+// question is what one witness is asked, in a check or by the lookout.
+type question struct {
+	job     job // noJob once the witness has answered, or its time is up
+	witness topology.Member
+	asked   time.Time
+}
+
+func (m *machine) witnesses() []topology.Member {
+	members := successors(m.facts.members, m.self)
+	for _, d := range m.dropped {
+		members = append(members, d.Member)
+	}
+
+	return members
+}
+
+func (m *machine) ask(witness topology.Member, seldom bool) {
+	j := m.start(effect{kind: doAskWitness, member: witness, since: m.since, seldom: seldom})
+	m.questions = append(m.questions, question{job: j, witness: witness, asked: m.now})
+}
+
+// openQuestion returns nil if the job is no question, or has ended.
+func (m *machine) openQuestion(j job) *question {
+	i := slices.IndexFunc(m.questions, func(q question) bool { return q.job == j })
+	if (j == noJob) || (i < 0) {
+		return nil
+	}
+
+	return &m.questions[i]
+}
+
+// awaitsWitnesses cancels the questions whose time is up, and tells whether any is left.
+func (m *machine) awaitsWitnesses() (open bool) {
+	for i := range m.questions {
+		q := &m.questions[i]
+		if (q.job != noJob) && m.passed(q.asked.Add(m.patienceWith(q.witness.ID))) {
+			m.cancel(&q.job)
+		}
+
+		open = open || (q.job != noJob)
+	}
+
+	return open
+}
+
+// patienceWith returns how long a witness has to answer. Giving up on one that is only slow would release
+// commands to entries that may be old.
+func (m *machine) patienceWith(id topology.NodeID) time.Duration {
+	i := m.isolation
+
+	switch {
+	case m.state == isolated:
+		return lookoutRound
+	case !m.silent() && m.isAlive(id):
+		return slowWait
+	case (i != nil) && (i.caller == id) && (m.now.Sub(i.calledAt) < timing.Spell):
+		return rejoinLimit
+	}
+
+	return CheckWait
+}
+
+// beginCheck holds commands on keys, and asks all witnesses. During a standstill's recheck, it does so afterwards.
+func (m *machine) beginCheck() {
+	if m.state == woken {
+		m.resume = checking
+		return
+	}
+
+	m.enter(checking)
+	m.checks++
+	for _, witness := range m.witnesses() {
+		m.ask(witness, false)
+	}
+}
+
+func (m *machine) takeTestimony(q *question, says testimony) {
+	m.cancel(&q.job)
+
+	switch {
+	case (says == placeUnknown) && (m.isolation != nil): // after a refusal, it will be a new process that accepts
+		m.isolation.ignoring[q.witness.ID] = time.Time{}
+	case says == placeUnknown:
+	case m.state == isolated:
+		m.isolation.nextRound = m.now.Add(timing.Beat)
+		m.beginCheck()
+	default:
+		m.heard = m.now
+		m.nextDial = m.now
+		m.reached = append(m.reached, q.witness.ID)
+		m.mustAsk = m.mustAsk || (says != stoodIn)
+		if says != placeKept {
+			m.state = outdated
+		}
+	}
+}
+
+// advanceCheck is the rule of checking and outdated.
+func (m *machine) advanceCheck() {
+	open := m.awaitsWitnesses()
+	m.consultBarrier(open)
+
+	switch {
+	case (m.state == checking) && !open && ((len(m.reached) == 0) || m.passed(m.entered.Add(CheckWait))):
+		m.endCheck()
+	case (m.state == outdated) && m.silent():
+		m.enter(secluded)
+	case m.passed(m.entered.Add(m.checkLimit())):
+		m.giveUp()
+	case m.passed(m.nextDial): // membership would by itself look for a lost member only every five seconds
+		for _, id := range m.reached {
+			m.emit(effect{kind: doDial, member: topology.Member{ID: id}})
+		}
+		m.nextDial = m.now.Add(timing.Tick)
+		m.passed(m.nextDial)
+	}
+}
+
+// consultBarrier keeps a job at the barrier for as long as a witness that has answered is in the View.
 //
-// After a freeze the barrier alone can ask, since the View still has the members and their connections work. After a cut
-// the node may have dropped them all. So it first looks for them, and learns from their answers whether it may give up
-// on the barrier after a second, or has to wait until they are back in its View.
+// Membership may drop the witnesses for their long silence just as the network returns. The barrier then opens every
+// slot unasked, and what it has heard so far counts for nothing. So the job begins anew when one of them is back.
+func (m *machine) consultBarrier(open bool) {
+	if (m.barrier.job != noJob) && m.isMember(m.barrier.witness) {
+		return
+	}
+	m.leaveBarrier()
 
-// catchUpLimit bounds the time for which a replaced node refuses commands. A partition heals sooner, unless gossip
-// stays cut, and then both sides have to serve.
-const catchUpLimit = timing.Patience
+	// A stand-in only has slots to give back. If it asked for its own, a member whose View lags would object, and make it
+	// stop serving them all. But it knows that it was no more than a stand-in only when every witness has answered.
+	i := slices.IndexFunc(m.reached, m.isMember)
+	switch {
+	case (i < 0) || (!m.mustAsk && open):
+		return
+	case m.mustAsk:
+		m.recheck(m.cut())
+	default:
+		m.barrier.job = m.start(effect{kind: doReadBarrier})
+	}
 
-// rejoinLimit is how long a node that has served through the cut waits for a witness to be back in its View.
-const rejoinLimit = timing.Call
-
-// witnesses returns whom a node asks after a cut: some members of its View, and those that it has dropped.
-func (w *Watch) witnesses() []topology.Member {
-	return append(w.successors(), w.dropped.members()...)
+	m.barrier.witness = m.reached[i]
 }
 
-// placeCheck is one check. It belongs to the goroutine of checkPlace.
-type placeCheck struct {
-	*poll
-	w *Watch
+// readInCheck ends a check when the serving bits alone keep commands from old entries. Either the barrier has cleared
+// them all, or every member has agreed to this node's slots and taken those that the node had served in its absence.
+func (m *machine) readInCheck(r reading) {
+	if !m.isMember(m.barrier.witness) || (r.unconfirmed && !r.suspended) {
+		return
+	}
 
-	rechecking  bool      // the barrier has been told to ask
-	askedAt     time.Time // when
-	suspensions int       // the barrier's count before that
-}
-
-// checkPlace is watched.check.
-func (w *Watch) checkPlace(ctx context.Context, silent, isolated time.Duration) outcome {
-	began := time.Now()
-	c := placeCheck{w: w, poll: beginPoll(ctx, maxStarvedWait, w.now().Add(-silent), w.witnesses(), w.askUnlessSilent)}
-	defer c.end()
-
-	// The barrier can be busy for a second, if this node has just dropped its members. The calls must not wait for it.
-	c.suspensions = w.p.Barrier.Counts().Suspensions
-
-	tick := time.NewTicker(timing.Tick)
-	defer tick.Stop()
-
-	for ctx.Err() == nil {
-		changed := w.p.Barrier.Changed()
-		c.forgetVoidRecheck()
-		if c.mustAsk() && !c.rechecking && c.knowsAWitness() {
-			c.rechecking = true
-			c.askedAt = w.now()
-			w.beginRecheck(Absence{Isolated: isolated})
+	if m.state == outdated {
+		// The View lags behind membership, and may be about to drop every witness.
+		staying := func(id topology.NodeID) bool { return m.isMember(id) && m.isAlive(id) }
+		if (r.owesSlots && !r.suspended) || !slices.ContainsFunc(m.reached, staying) {
+			return
 		}
 
-		overdue := c.open() == 0 && (len(c.reached()) == 0 || time.Since(began) >= CheckWait)
-		switch {
-		case c.caughtUp(), overdue && !c.outdated():
-			return c.conclude(silent)
-		case c.outdated() && w.gate.Silent():
-			return lostAgain
-		case time.Since(began) >= c.limit():
-			w.p.Logger.Warn("this node was replaced and cannot rejoin, although members answer; it serves on by itself", "advice", "check that the gossip port is open")
-			return apart
-		}
-
-		select {
-		case a := <-c.arrivals:
-			c.hear(a)
-		case <-tick.C:
-			c.hurryMembership()
-		case <-changed:
-		case <-ctx.Done():
+		if m.mustAsk {
+			m.emit(effect{kind: doLogReplaced, since: m.since})
 		}
 	}
 
-	return alone
+	m.endCheck()
 }
 
-// limit returns how long the check may last. The clients of a node that has served feel every second of it. But once
-// it has rejoined, only the barrier is still at work, which takes seconds on a starved machine. Giving up then would serve old values.
-func (c *placeCheck) limit() time.Duration {
-	if c.w.gate.seclusion.served.Load() && c.outdated() && !c.knowsAWitness() {
+// checkLimit returns how long a check may last. The clients of a node that has served feel every second of it. But once
+// it has rejoined, only the barrier is still at work, which takes seconds on a starved machine.
+func (m *machine) checkLimit() time.Duration {
+	if (m.state == outdated) && !m.idle && !slices.ContainsFunc(m.reached, m.isMember) {
 		return rejoinLimit
 	}
 
 	return catchUpLimit
 }
 
-// outdated tells whether this node and a witness have done without each other.
-func (c *placeCheck) outdated() bool { return c.Replaced() || (c.count(stoodIn) > 0) }
-
-// mustAsk tells whether a witness may have served in this node's place. A stand-in only has slots to give back. If it
-// asked for its own, a member whose View lags would object, and make it stop serving them all.
-func (c *placeCheck) mustAsk() bool { return c.Replaced() || (c.count(placeKept) > 0) }
-
-func (c *placeCheck) hear(a answer) {
-	c.answers = append(c.answers, a)
-	if a.says == placeUnknown {
-		return
+// endCheck lets the node serve. Unless the barrier has asked the members, the check has led nowhere.
+func (m *machine) endCheck() {
+	switch {
+	case !m.barrier.recheck:
+		m.excused = m.entered
+		if m.isolation != nil {
+			m.isolation.inVain = m.isolation.apart || !m.silent()
+		}
+	case !m.silent():
+		m.isolation = nil
 	}
 
-	c.w.gate.Contact()
-	if c.outdated() {
-		c.w.gate.outdate()
-	}
-	c.hurryMembership()
+	m.serve()
 }
 
-// hurryMembership has the witnesses dialled. Membership would by itself look for a lost member only every five seconds.
-func (c *placeCheck) hurryMembership() {
-	for _, id := range c.reached() {
-		c.w.p.Membership().Check(id)
+// giveUp lets a replaced node serve that cannot rejoin.
+func (m *machine) giveUp() {
+	m.emit(effect{kind: doLogApart})
+
+	m.excused = m.now.Add(timing.Answer) // the last dials of the check are still under way
+	if m.isolation != nil {
+		m.isolation.inVain = true
+		m.isolation.apart = true
 	}
-}
-
-// knowsAWitness tells whether the barrier has somebody to ask who will answer.
-func (c *placeCheck) knowsAWitness() bool {
-	v := c.w.view()
-
-	return slices.ContainsFunc(c.reached(), func(id topology.NodeID) bool {
-		_, member := v.Index(id)
-		return member
-	})
-}
-
-// Membership may drop the witnesses for their long silence just as the network returns. The barrier then opens every
-// slot unasked, and what they have answered so far counts for nothing.
-
-// forgetVoidRecheck has the barrier ask again after that.
-func (c *placeCheck) forgetVoidRecheck() {
-	if c.rechecking && c.outdated() && (len(c.steadyWitnesses()) == 0) {
-		c.rechecking = false
-		c.suspensions = c.w.p.Barrier.Counts().Suspensions
-	}
-}
-
-// steadyWitnesses returns those that have answered, and have been in the View ever since the barrier was told to ask.
-func (c *placeCheck) steadyWitnesses() []topology.NodeID {
-	v := c.w.view()
-
-	return slices.DeleteFunc(c.reached(), func(id topology.NodeID) bool {
-		i, member := v.Index(id)
-		return !member || !c.w.hasKept(*v.Member(i), c.askedAt.Add(time.Millisecond))
-	})
-}
-
-// caughtUp tells whether the serving bits alone keep commands from old entries. Either the barrier has cleared them all,
-// or every member has agreed to this node's slots and taken those that the node had served in its absence.
-func (c *placeCheck) caughtUp() bool {
-	if c.mustAsk() != c.rechecking || !c.knowsAWitness() {
-		return false
-	}
-	if !c.mustAsk() && c.open() > 0 { // a witness that is still to answer may have replaced this node
-		return false
-	}
-
-	// The counts come first: they wait for a View that is being adopted.
-	counts := c.w.p.Barrier.Counts()
-	if c.rechecking && c.outdated() && !slices.ContainsFunc(c.steadyWitnesses(), c.w.seesAlive) {
-		return false
-	}
-
-	return counts.Suspensions > c.suspensions || (!counts.Unconfirmed && (!c.outdated() || counts.Lost == 0))
-}
-
-func (c *placeCheck) conclude(silent time.Duration) outcome {
-	if c.outdated() && c.mustAsk() {
-		c.w.logReplaced("cut_off", silent)
-	}
-	if c.rechecking {
-		return rejoined
-	}
-
-	return alone
+	m.serve()
 }

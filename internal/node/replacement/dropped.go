@@ -2,7 +2,6 @@ package replacement
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
@@ -13,61 +12,32 @@ import (
 // droppedFor is how long a silent member may return: as long as membership looks for it.
 const droppedFor = time.Hour
 
-// droppedMembers are the latest that this node has taken for dead, and that may be running beyond a cut.
-type droppedMembers struct {
-	mu   sync.Mutex
-	list []droppedMember // the latest first, at most maxWitnesses
-}
-
+// droppedMember is one that this node has taken for dead, and that may be running beyond a cut. It stays a witness.
 type droppedMember struct {
-	topology.Member
-	at      time.Time
-	refused bool
+	membership.Peer
+	at time.Time
 }
 
-// note follows a change of the View. silent says that no peer has answered lately. It returns the addresses of the
-// members that are back.
-func (d *droppedMembers) note(old, next *topology.View, members []membership.Peer, now time.Time, silent bool) (returned []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-
+// noteDropped follows the change to a View of the members next, which is made from peers.
+func (m *machine) noteDropped(next []topology.Member, peers []membership.Peer) {
 	// A refusal may come from a firewall around this node. That is ruled out while some member stays and is well.
-	accompanied := !silent && 1 < count(members, membership.Alive)
-	d.list = slices.DeleteFunc(d.list, func(m droppedMember) bool {
-		_, back := next.Index(m.ID)
-		if back {
-			returned = append(returned, m.Addr())
-		}
-		ended := m.refused && now.Sub(m.at) > timing.Spell
+	accompanied := !m.silent() && (count(peers, membership.Alive) > 1)
 
-		return back || (accompanied && (ended || now.Sub(m.at) > droppedFor))
+	m.dropped = slices.DeleteFunc(m.dropped, func(d droppedMember) bool {
+		if has(next, d.ID) {
+			m.emit(effect{kind: doReconnect, member: d.Member})
+			return true
+		}
+
+		away := m.now.Sub(d.at)
+
+		return accompanied && ((away > droppedFor) || (d.Refused && (away > timing.Spell)))
 	})
 
-	for _, p := range members {
-		_, was := old.Index(p.ID)
-		if _, stays := next.Index(p.ID); was && !stays && p.Health == membership.Dead {
-			d.list = slices.Insert(d.list, 0, droppedMember{p.Member, now, p.Refused})
+	for _, p := range peers {
+		if (p.Health == membership.Dead) && m.isMember(p.ID) && !has(next, p.ID) {
+			m.dropped = slices.Insert(m.dropped, 0, droppedMember{p, m.now})
 		}
 	}
-	d.list = d.list[:min(len(d.list), maxWitnesses)]
-
-	return returned
-}
-
-func (d *droppedMembers) any() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-
-	return len(d.list) > 0
-}
-
-func (d *droppedMembers) members() (members []topology.Member) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-
-	for _, m := range d.list {
-		members = append(members, m.Member)
-	}
-
-	return members
+	m.dropped = m.dropped[:min(len(m.dropped), maxWitnesses)]
 }

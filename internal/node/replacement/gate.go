@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,195 +13,214 @@ import (
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
-// A process that was stopped or starved for seconds wakes up with a View of the past: others
-// may own its slots and have newer values. Requests that wait in its sockets are faster than
-// gossip. So requests are executed only while a timer keeps the gate open; after a standstill
-// they wait until the members have been asked (handoff.Barrier.Recheck). A node that nobody
-// answers serves on, as each part of a split cluster does. A cut can leave it with the same old
-// View: see isolation.go and seclusion.go.
 const (
-	gateTick     = 200 * time.Millisecond
-	minGateLimit = 2 * time.Second // least limit; membership dials every second
 	// defaultHoldDown is membership's.
 	defaultHoldDown = 3 * time.Second
-	RecheckWait     = time.Second // how long requests wait for the members
-	gateOpen        = math.MaxInt64
+	// minHoldDown is the shortest silence that means anything, since membership dials once a second.
+	minHoldDown = 2 * time.Second
+	// maxGateWait bounds the wait of a request after a standstill, however busy the barrier is.
+	maxGateWait = 2 * (recheckWait + slowWait)
+	// deadlineShare says how much of its time an embedded call spends on members that may not exist any more: one part in so many.
+	deadlineShare = 4
+
+	forever = math.MaxInt64
 )
 
-// Gate says until when requests may be executed, as a duration on the node's clock.
+// Gate.keys is one of these while the node serves, and else the state that holds commands on keys.
+const (
+	keysUsed   uint32 = iota // a command on keys has run since the machine's last step
+	keysUnused               // none has
+)
+
+// Gate shows the state of the machine to requests, which read it without a lock. It decides nothing.
+//
+// A process cannot close a gate before it freezes. So the gate closes by itself, unless a step renews it in time.
 type Gate struct {
-	clock *selfcheck.Clock
-	limit time.Duration
-	wake  await.Signal // look now
+	clock    *selfcheck.Clock
+	holdDown time.Duration
+	wake     await.Signal    // asks the Watch for a step
+	changed  await.Broadcast // what is held has changed
+	demand   func()          // gives the machine an evCommand
 
-	until  atomic.Int64 // gateOpen while there are no others
-	heard  atomic.Int64 // the last answer of any peer
-	probed atomic.Int64 // the last answer to a probe, in ms
-	noted  atomic.Bool  // see note
-	checks atomic.Uint64
-	awake  atomic.Int64 // the last renewal that kept the gate open, in ms; 0 while there are no others
-	woke   atomic.Int64 // when the last standstill was noticed, in ms
+	// The Watch reads these at each step.
+	heard         atomic.Int64 // the last answer of any peer, in ns since 1970
+	probeAnswered atomic.Int64 // the last answer to a probe, likewise
 
-	starved   atomic.Bool // see answersDue and awaitMembers
-	isolation isolation
-	seclusion seclusion
+	// keys is all that a command on keys reads. Commands write it once for each step, so event loops do not contend for it.
+	keys atomic.Uint32
 
-	mu      sync.Mutex
-	tell    func(until time.Time) // the server in front; zero: no limit
-	ran     time.Time             // the last renewal, on a clock that counts suspensions
-	renewed chan struct{}         // closed and replaced when a closed gate opens
+	// Only show writes these.
+	until     atomic.Int64 // until when requests may run, on Clock.Elapsed; forever while there are no other members
+	awake     atomic.Int64 // the last step that kept the gate open, in ms; 0 while there are no other members
+	woke      atomic.Int64 // when the last standstill was noticed, in ms
+	noted     atomic.Bool  // the barrier has marked the slots with that standstill, and the gate is still closed
+	entered   atomic.Int64 // when the machine's state began, in ns since 1970
+	attentive atomic.Bool  // the answer or probe of a peer may change the state, and cannot wait for a tick
+	checks    atomic.Uint64
 }
 
-// NewGate makes an open gate. It closes after a standstill as long as holdDown.
+// NewGate makes an open gate. Once a Watch has it, it closes after a standstill as long as holdDown.
 func NewGate(c *selfcheck.Clock, holdDown time.Duration) *Gate {
-	g := &Gate{clock: c, limit: max(cmp.Or(holdDown, defaultHoldDown), minGateLimit), wake: await.NewSignal(),
-		renewed: make(chan struct{}), tell: func(time.Time) {}}
-	g.until.Store(gateOpen)
-	g.isolation.begun = await.NewSignal()
-	g.seclusion.asked = await.NewSignal()
-	g.seclusion.excused.Store(-1)
+	g := &Gate{clock: c, holdDown: max(cmp.Or(holdDown, defaultHoldDown), minHoldDown), wake: await.NewSignal()}
+	g.until.Store(forever)
+
 	return g
 }
 
-// Attach makes a server hold its commands too.
-func (g *Gate) Attach(tell func(until time.Time)) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.tell = tell
-	g.open(g.until.Load())
+// show publishes the state after a step, which began at elapsed. It tells the server in front until when it may
+// execute commands; zero: without limit.
+func (g *Gate) show(m *machine, elapsed time.Duration, tell func(until time.Time)) {
+	g.entered.Store(m.entered.UnixNano())
+	g.checks.Store(m.checks)
+	g.attentive.Store(!m.armed || (m.state != connected))
+
+	// Commands on keys come first, or they could slip through between a standstill and the check that follows it.
+	changed := false
+	if m.holdsKeys() {
+		changed = state(g.keys.Swap(uint32(m.standing()))) != m.standing()
+	} else if g.keys.Load() > keysUnused {
+		g.keys.Store(keysUnused)
+		changed = true
+	}
+
+	closesAt := g.until.Load()
+	switch {
+	case m.state == woken:
+		g.until.Store(0)
+		tell(g.clock.At(0))
+		g.woke.Store(m.entered.UnixMilli())
+	case m.armed:
+		g.awake.Store(m.now.UnixMilli())
+		g.until.Store(int64(elapsed + g.holdDown))
+		tell(g.clock.At(elapsed + g.holdDown))
+	default:
+		g.awake.Store(0)
+		g.until.Store(forever)
+		tell(time.Time{})
+	}
+	g.noted.Store((m.state == woken) && !m.barrier.due.IsZero())
+
+	// The clock is read last, since a request may have found the gate closed at any moment before its renewal.
+	reopened := (m.state != woken) && (int64(g.clock.Elapsed()) > closesAt)
+	if changed || reopened {
+		g.changed.Notify()
+	}
 }
+
+// Contact says that a peer has answered.
+func (g *Gate) Contact() {
+	g.heard.Store(g.clock.Now().UnixNano())
+	if g.attentive.Load() {
+		g.wake.Notify()
+	}
+}
+
+// ProbeAnswered is Contact for the answer to a probe.
+func (g *Gate) ProbeAnswered() {
+	g.probeAnswered.Store(g.clock.Now().UnixNano())
+	g.Contact()
+}
+
+// Checks counts the times that the gate has held requests to ask the members.
+func (g *Gate) Checks() uint64 { return g.checks.Load() }
 
 // Passed tells whether requests may be executed now.
 func (g *Gate) Passed() bool {
 	until := g.until.Load()
-	return until == gateOpen || int64(g.clock.Elapsed()) <= until
-}
 
-// open lets requests pass until a time. g.mu is held.
-func (g *Gate) open(until int64) {
-	if !g.Passed() {
-		defer close(g.renewed)
-		g.renewed = make(chan struct{})
-	}
-	g.until.Store(until)
-	if until == gateOpen {
-		g.awake.Store(0)
-		g.tell(time.Time{})
-	} else {
-		g.tell(g.clock.At(time.Duration(until)))
-	}
+	return (until == forever) || (int64(g.clock.Elapsed()) <= until)
 }
-
-// Arm says whether there are other members. Without any there is nobody to ask.
-func (g *Gate) Arm(others bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	switch armed := g.until.Load() != gateOpen; {
-	case others && !armed:
-		g.ran = g.clock.Now()
-		g.awake.Store(g.ran.UnixMilli())
-		g.open(int64(g.clock.Elapsed() + g.limit))
-		g.Contact()
-		g.wake.Notify()
-	case armed && !others && g.Passed():
-		g.open(gateOpen)
-	}
-}
-
-// renew keeps the gate open for another limit. If the process has not run since the last call
-// for longer than that, it closes the gate instead and returns that time.
-func (g *Gate) renew() (stood time.Duration) {
-	g.clock.Refresh() // a machine that was suspended does not show on the monotonic clock
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	elapsed, now := g.clock.Elapsed(), g.clock.Now()
-	stood, g.ran = now.Sub(g.ran), now
-	switch {
-	case g.until.Load() == gateOpen:
-	case stood > g.limit:
-		g.open(0)
-		g.woke.Store(now.UnixMilli())
-		return stood
-	default:
-		g.awake.Store(now.UnixMilli())
-		g.open(int64(elapsed + g.limit))
-		g.noted.Store(false)
-		g.starved.Store(false)
-	}
-	return 0
-}
-
-// note says that the slots of this node are marked with the standstill for which the gate has closed.
-func (g *Gate) note() { g.noted.Store(true) }
 
 // Unnoted tells whether there was a standstill of which the slots know nothing yet. That ends in a moment.
 func (g *Gate) Unnoted() bool {
 	if g.Passed() || g.noted.Load() {
 		return false
 	}
+
 	g.wake.Notify()
+
 	return true
 }
 
-// Contact says that a peer has answered.
-func (g *Gate) Contact() {
-	g.heard.Store(int64(g.clock.Elapsed()))
-	if g.isolation.stage.Load() != connected || g.secluded() || g.until.Load() == gateOpen {
-		g.wake.Notify()
-	}
-}
-
-// Silent tells whether no peer has answered for so long that this node may have been replaced.
-func (g *Gate) Silent() bool { return g.clock.Elapsed()-time.Duration(g.heard.Load()) > g.limit }
-
-// Wait returns when requests may be executed, after twice RecheckWait at the latest unless the node is starved. If
-// ctx ends before, they may not, and it says why.
+// Wait returns when requests may be executed, or after maxGateWait. If ctx ends before, they may not, and it says why.
 func (g *Gate) Wait(ctx context.Context) error {
 	if g.Passed() {
 		return nil
 	}
-	timer := time.NewTimer(2 * RecheckWait)
-	defer timer.Stop()
-	for extended := false; ; {
-		g.mu.Lock()
-		renewed, passed := g.renewed, g.Passed()
-		g.mu.Unlock()
-		if passed {
-			return nil
-		}
-		g.wake.Notify()
-		select {
-		case <-renewed:
-		case <-timer.C:
-			if extended || !g.isStarved() {
-				return nil
-			}
-			extended = true
-			timer.Reset(2 * maxStarvedWait)
-		case <-ctx.Done():
-			return fmt.Errorf("%w: this process has stood still, and no other member has said in time whether it still owns its slots; repeat the call: %w",
-				errs.ErrUnavailable, ctx.Err())
-		}
+
+	g.wake.Notify()
+	if g.awaitFor(ctx, maxGateWait, g.Passed) || (ctx.Err() == nil) {
+		return nil
+	}
+
+	return fmt.Errorf("%w: this process has stood still, and no other member has said in time whether it still owns its slots; repeat the call: %w",
+		errs.ErrUnavailable, ctx.Err())
+}
+
+func (g *Gate) awaitFor(ctx context.Context, limit time.Duration, done func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	return await.Until(ctx, g.changed.Changed, done)
+}
+
+// UseKeys notes a command on keys, and tells whether it may run without AwaitCheck. It reads no clock.
+func (g *Gate) UseKeys() bool { return (g.keys.Load() == keysUsed) || g.firstUse() }
+
+func (g *Gate) firstUse() bool {
+	return g.keys.CompareAndSwap(keysUnused, keysUsed) || (g.keys.Load() <= keysUnused)
+}
+
+// AwaitCheck is for a command that UseKeys has not let pass, and tells whether it may run. It waits for the members'
+// answers and, if they have replaced the node, until patience has passed since its call.
+func (g *Gate) AwaitCheck(ctx context.Context, patience time.Duration) bool {
+	patient, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	g.demandCheck()
+	g.awaitFor(ctx, maxGateWait+slowWait, g.answered)
+
+	return await.Until(patient, g.changed.Changed, g.UseKeys)
+}
+
+func (g *Gate) demandCheck() {
+	if state(g.keys.Load()) == secluded {
+		g.demand()
 	}
 }
 
-// Stamp is a time, in ms, from before a request was let in. The zero value says nothing.
-type Stamp int64
+func (g *Gate) answered() bool { return state(g.keys.Load()) != checking }
 
-// Awake returns when the process was last known to run. It reads no clock.
-func (g *Gate) Awake() Stamp { return Stamp(g.awake.Load()) }
+// awaitCheckBriefly is AwaitCheck for an embedded call. The last survivor of a cluster looks just like a secluded node,
+// and its program must not miss a deadline for members that are gone. So the call runs unless they object in time.
+func (g *Gate) awaitCheckBriefly(ctx context.Context) error {
+	g.demandCheck()
+	if err := g.Wait(ctx); err != nil { // after a standstill, the check begins when the gate opens
+		return err
+	}
 
-// Stamp returns the present time.
-func (g *Gate) Stamp() Stamp { return Stamp(g.clock.Millis()) }
+	patient, cancel := context.WithTimeout(ctx, recheckWait)
+	defer cancel()
 
-// Age returns how long ago a Stamp was.
-func (g *Gate) Age(s Stamp) time.Duration { return time.Duration(g.Stamp()-s) * time.Millisecond }
+	// The wait counts from the start of the check, or many calls under one deadline would use all of it up.
+	wait := recheckWait
+	if deadline, bounded := ctx.Deadline(); bounded {
+		wait = min(wait, time.Until(deadline)/deadlineShare)
+	}
+	wait -= g.clock.Now().Sub(time.Unix(0, g.entered.Load()))
 
-// Enter admits an embedded call on keys: it waits for the check of a secluded node, and as Wait does. A write
-// keeps the Stamp for StoodSince.
+	if !g.awaitFor(ctx, wait, g.answered) || await.Until(patient, g.changed.Changed, g.UseKeys) {
+		return nil
+	}
+
+	return fmt.Errorf("%w: this node was cut off and replaced, and is still catching up with the others; repeat the call: %w",
+		errs.ErrUnavailable, patient.Err())
+}
+
+// Enter admits an embedded call on keys: it waits for a check, and as Wait does. A write keeps the Stamp for StoodSince.
 func (g *Gate) Enter(ctx context.Context) (Stamp, error) {
 	if !g.UseKeys() {
-		if err := g.awaitCheckWithin(ctx); err != nil {
+		if err := g.awaitCheckBriefly(ctx); err != nil {
 			return 0, err
 		}
 	}
@@ -217,62 +235,27 @@ func (g *Gate) Enter(ctx context.Context) (Stamp, error) {
 	return g.Stamp(), err
 }
 
+// Stamp is a time, in ms, from before a request was let in. The zero value says nothing.
+type Stamp int64
+
+// Awake returns when the process was last known to run. It reads no clock.
+func (g *Gate) Awake() Stamp { return Stamp(g.awake.Load()) }
+
+// Stamp returns the present time.
+func (g *Gate) Stamp() Stamp { return Stamp(g.clock.Millis()) }
+
+// Age returns how long ago a Stamp was.
+func (g *Gate) Age(s Stamp) time.Duration { return time.Duration(g.Stamp()-s) * time.Millisecond }
+
 // StoodSince tells whether a standstill has been noticed since a Stamp. It reads no clock.
-func (g *Gate) StoodSince(s Stamp) bool { return s != 0 && int64(s) < g.woke.Load() }
+func (g *Gate) StoodSince(s Stamp) bool { return (s != 0) && (int64(s) < g.woke.Load()) }
 
 // Date returns from when a write may be that is stored at a time, in ms. From the end of a standstill until the gate
 // opens again, that is its beginning: whatever runs then was let in before.
 func (g *Gate) Date(now int64) int64 {
-	if awake := g.awake.Load(); awake != 0 && now-awake >= g.limit.Milliseconds() {
+	if awake := g.awake.Load(); (awake != 0) && (now-awake >= g.holdDown.Milliseconds()) {
 		return awake
 	}
 
 	return now
-}
-
-// Checks counts the times that the gate has held requests to ask the members.
-func (g *Gate) Checks() uint64 { return g.checks.Load() }
-
-// cluster is what a node knows of the others.
-type cluster struct {
-	members  int  // in its View, with itself
-	suspects bool // one of them is suspected
-	dropped  bool // it has taken somebody for dead who may be running
-}
-
-// watched is what the gate needs of its Watch.
-type watched struct {
-	cluster func() cluster
-	// recheck asks the members for the node's slots, after a standstill or an isolation.
-	recheck func(Absence)
-	// check finds out whether a secluded node was replaced in its silence, part of which may have been an isolation.
-	// It returns within CheckWait, unless members are heard or it has called outdate.
-	check func(silent, isolated time.Duration) outcome
-}
-
-// run keeps the gate open until ctx ends.
-func (g *Gate) run(ctx context.Context, n watched) {
-	var checks sync.WaitGroup
-	defer checks.Wait()
-	checks.Go(func() { g.runChecks(ctx, n.check) }) // ends with ctx
-
-	for watchful := false; g.rest(ctx, watchful); {
-		for stood := g.renew(); stood > 0; stood = g.renew() {
-			g.checks.Add(1)
-			n.recheck(Absence{Stood: stood})
-		}
-
-		c := n.cluster()
-		g.watchSeclusion(c.suspects || (c.members == 1 && c.dropped))
-		g.watchIsolation(c, n.recheck)
-		watchful = c.members > 1 || (c.dropped && g.mayBecomeSecluded())
-	}
-}
-
-// rest waits for the next tick. A node without other members needs none, unless it is watchful.
-func (g *Gate) rest(ctx context.Context, watchful bool) bool {
-	if g.until.Load() == gateOpen && !watchful {
-		return await.Receive(ctx, g.wake)
-	}
-	return await.Within(ctx, g.clock.ToNextTick(gateTick), g.wake)
 }

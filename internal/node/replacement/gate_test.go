@@ -3,140 +3,164 @@ package replacement
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
-// manual is a clock that a test moves.
-type manual struct{ at time.Time }
+func TestGateClosesByItselfInAStandstill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		var told time.Time
+		f.Attach(func(until time.Time) { told = until })
+		f.freeze(time.Hour)
+		if !f.gate.Passed() || !told.IsZero() {
+			t.Errorf("want no limit for a node that is alone; the server has %v", told)
+		}
 
-func (m *manual) clock() *selfcheck.Clock {
-	c := selfcheck.NewClock(func() time.Time { return m.at })
-	m.at = c.At(0)
-	return c
+		f.see(alive)
+		if want := f.now().Add(defaultHoldDown); !told.Equal(want) {
+			t.Errorf("the server may serve until %v, want %v", told, want)
+		}
+
+		f.freeze(time.Minute)
+		if f.gate.Passed() {
+			t.Error("a request passes before the standstill is noticed")
+		}
+
+		f.see(dead)
+		if f.gate.Passed() {
+			t.Error("a request passes because the others seem gone")
+		}
+
+		pass(recheckWait)
+		if !f.gate.Passed() || !told.IsZero() || (f.gate.Checks() != 1) {
+			t.Errorf("want no limit after one check; the server has %v after %d", told, f.gate.Checks())
+		}
+	})
 }
 
-func TestGate(t *testing.T) {
-	var m manual
-	g := NewGate(m.clock(), 0)
-	var told []time.Time
-	g.Attach(func(until time.Time) { told = append(told, until) })
-	if len(told) != 1 || !told[0].IsZero() {
-		t.Errorf("alone: told %v", told)
-	}
-	step := func(what string, d time.Duration, do func(), passed bool) {
-		t.Helper()
-		m.at = m.at.Add(d)
-		do()
-		if g.Passed() != passed {
-			t.Errorf("%s: passed %v", what, g.Passed())
+// A member's question is faster than the timer, each time.
+func TestNoSlotIsHandedOverBeforeItsFreezeIsNoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, alive).run()
+		for range 2 {
+			if f.gate.Unnoted() {
+				t.Error("it has not stood still")
+			}
+
+			f.barrier.busyFor(time.Second)
+			f.freeze(time.Minute)
+			f.Adopted()
+			if !f.gate.Unnoted() {
+				t.Error("the standstill passes for noted")
+			}
+
+			pass(time.Second)
+			if f.gate.Unnoted() || f.gate.Passed() {
+				t.Error("members must get answers now, and clients not yet")
+			}
+			pass(time.Minute)
 		}
-	}
-	tick := func(want time.Duration) func() {
-		return func() {
+	})
+}
+
+func TestRequestGivesUpOnABarrierThatStaysBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, alive).run()
+		f.barrier.busyFor(time.Minute)
+		f.freeze(time.Minute)
+
+		brief, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if f.gate.Wait(brief) == nil {
+			t.Error("a request passes because its time is up")
+		}
+
+		began := time.Now()
+		if err := f.gate.Wait(t.Context()); (err != nil) || (time.Since(began) != maxGateWait) {
+			t.Errorf("a request ends with %v after %v, want it to pass after %v", err, time.Since(began), maxGateWait)
+		}
+		pass(time.Minute)
+	})
+}
+
+func TestWriteAfterAStandstillIsDatedByItsStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, alive).run()
+		g := f.gate
+		wantDate := func(what string, want time.Time) {
 			t.Helper()
-			if got := g.renew(); got != want {
-				t.Errorf("it has stood for %v, want %v", got, want)
+			if got := g.Date(f.now().UnixMilli()); got != want.UnixMilli() {
+				t.Errorf("%s: a write is dated %d ms back", what, f.now().UnixMilli()-got)
 			}
 		}
-	}
-	step("alone", time.Hour, tick(0), true)
-	step("not alone", 0, func() { g.Arm(true) }, true)
-	if last := told[len(told)-1]; last != m.at.Add(3*time.Second) {
-		t.Errorf("the server may serve until %s, now is %s", last, m.at)
-	}
-	step("a late tick", 2900*time.Millisecond, tick(0), true)
-	step("stopped", time.Minute, func() {}, false)
-	step("an answer that was here already", 0, g.Contact, false)
-	step("the others seem gone", 0, func() { g.Arm(false) }, false)
-	step("a tick", 0, tick(time.Minute), false)
-	step("stopped while the members are asked", time.Hour, tick(time.Hour), false)
-	step("they were asked", time.Second, tick(0), true)
-	step("alone again", 0, func() { g.Arm(false) }, true)
-	step("for long", time.Hour, tick(0), true)
-	if !told[len(told)-1].IsZero() {
-		t.Error("the server still has a limit")
-	}
-	step("a late answer", 0, g.Contact, true)
+
+		began := f.now()
+		admitted, _ := g.Enter(t.Context())
+		f.freeze(time.Minute)
+		wantDate("not noticed yet", began)
+		if g.StoodSince(admitted) {
+			t.Error("the standstill passes for noticed")
+		}
+
+		pass(recheckWait / 2)
+		wantDate("the members are being asked", began)
+
+		later, _ := g.Enter(t.Context())
+		wantDate("they have been asked", f.now())
+		if !g.StoodSince(admitted) || g.StoodSince(later) || g.StoodSince(0) {
+			t.Error("only the write from before has met a standstill")
+		}
+
+		f.see()
+		f.freeze(time.Hour)
+		wantDate("alone", f.now())
+	})
 }
 
-// TestSlotWasHandedOverBeforeItsFreezeWasNoted: a member's question is faster than the timer, each time.
-func TestSlotWasHandedOverBeforeItsFreezeWasNoted(t *testing.T) {
-	var m manual
-	g := NewGate(m.clock(), 0)
-	g.Arm(true)
-	for range 2 {
-		if g.Unnoted() {
-			t.Error("it has not stood still")
+func TestCommandsOfASecludedNodeWaitForOneCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, suspect).run()
+		pass(time.Minute)
+		if f.gate.UseKeys() {
+			t.Fatal("a command passes without a check")
 		}
-		m.at = m.at.Add(time.Minute)
-		if !g.Unnoted() || g.renew() == 0 || !g.Unnoted() {
-			t.Error("the standstill passes for noted")
+
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := f.gate.Enter(ctx); (err != nil) || (time.Since(began) != time.Second/deadlineShare) {
+			t.Errorf("an embedded call ends with %v after %v, want it to run after a quarter of its second", err, time.Since(began))
 		}
-		g.note()
-		if g.Unnoted() || g.Passed() {
-			t.Error("members must get answers now, and clients not yet")
+
+		if !f.gate.AwaitCheck(t.Context(), 0) || (time.Since(began) != CheckWait) || (f.gate.Checks() != 1) {
+			t.Errorf("want a command to pass when the check ends; %d checks in %v", f.gate.Checks(), time.Since(began))
 		}
-		g.renew()
-	}
+	})
 }
 
-func TestWriteAfterAStandstillWasDatedByItsEnd(t *testing.T) {
-	var m manual
-	g := NewGate(m.clock(), 0)
-	check := func(what string, after time.Duration, want func() time.Time) {
-		t.Helper()
-		m.at = m.at.Add(after)
-		if got := g.Date(m.at.UnixMilli()); got != want().UnixMilli() {
-			t.Errorf("%s: a write is dated %d ms back", what, m.at.UnixMilli()-got)
-		}
-	}
-	now := func() time.Time { return m.at }
+func TestAdmissionAllocatesNothing(t *testing.T) {
+	g := NewGate(selfcheck.NewClock(nil), time.Minute)
+	g.until.Store(int64(time.Hour))
 
-	check("alone", time.Hour, now)
-	g.Arm(true)
-	check("a late tick", 2900*time.Millisecond, now)
-
-	g.renew()
-	began := m.at
-	before := func() time.Time { return began }
-	admitted, _ := g.Enter(t.Context())
-	check("not noticed yet", time.Minute, before)
-	if g.StoodSince(admitted) {
-		t.Error("the standstill passes for noticed")
-	}
-
-	g.renew()
-	check("the members are being asked", time.Second, before)
-	g.renew()
-	check("they have been asked", 0, now)
-
-	later, _ := g.Enter(t.Context())
-	if !g.StoodSince(admitted) || g.StoodSince(later) || g.StoodSince(0) {
-		t.Error("only the write from before has met a standstill")
-	}
-
-	g.Arm(false)
-	check("alone again", time.Hour, now)
-}
-
-// A contact within the limit costs next to nothing, and allocates nothing.
-func TestGateAllocatesNothing(t *testing.T) {
-	g := NewGate(selfcheck.NewClock(nil), 0)
-	g.Arm(true)
-	if n := testing.AllocsPerRun(100, func() {
+	allocations := testing.AllocsPerRun(100, func() {
+		g.keys.Store(keysUnused)
 		g.Contact()
-		g.Wait(context.Background())
-	}); n != 0 {
-		t.Errorf("%v allocations", n)
+		_, _ = g.Enter(context.Background())
+		_ = g.Wait(context.Background())
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations, want none", allocations)
 	}
 }
 
 func BenchmarkGatePassed(b *testing.B) {
 	g := NewGate(selfcheck.NewClock(nil), time.Minute)
-	g.Arm(true)
+	g.until.Store(int64(time.Hour))
+
 	for b.Loop() {
-		g.Wait(context.Background())
+		_ = g.Wait(context.Background())
 	}
 }

@@ -1,178 +1,170 @@
 package replacement
 
 import (
-	"context"
-	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
-	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// A node is isolated when none of several members has answered for so long that they may do without it. If it has
-// clients it serves on. But they may be a mere health check, and the users come back with the network. So at the
-// first answer of a member, which lookout.go seeks, it makes the check of a secluded node.
+// A node that hears no peer cannot tell a partition from an unplugged cable, but its clients can tell it.
 //
-// Its old entries must be out of reach before the members send their own clients to it. They take it back only after a probe, so
-// the first probe begins the check too: on a starved machine, it comes seconds before an answer. If the check has led nowhere,
-// the node asks for its slots while it serves, and probes wait for that.
+// If they are silent too, it is secluded. Its next command is most likely the first through a network that has just
+// returned, and waits for a check.
+//
+// While they send commands there is a second side, and the isolated node serves it. But they may be a mere health
+// check, and the users come back with the network. So it makes the same check at the first sign that the cut has
+// ended. Membership would take seconds to find one, so the node keeps dialling. A last survivor cannot tell that
+// nobody will ever answer, which is why this lookout dials few witnesses, slows down, and ends.
 
-// probeHold bounds that wait, so that the node does not count as slow for it.
-const probeHold = timing.Slow - timing.Tick
-
-// restartWithin is for how long a member that has gone still counts as one of several.
-const restartWithin = 10 * time.Minute
-
-// The stages of an isolation.
 const (
-	connected uint32 = iota
-	cutOff
-	probed // a member has reached this node, which has yet to ask
-	oneWay // it has asked in vain, so further probes prove nothing
+	// restartWithin is how long a member that has gone still counts as one of several. Of two nodes, neither is the one
+	// that is cut off, but a third that is away for a restart may come back on the other side.
+	restartWithin = 10 * time.Minute
+
+	// lookoutWidth is how many witnesses are dialled at once. With two, one may be dead.
+	lookoutWidth = 2
+	// lookoutRound is how long they are dialled before the next ones. It bounds the sockets that wait for an answer.
+	lookoutRound = 2 * timing.Answer
+	// eagerFor is the time from the start of an isolation in which a witness is dialled at every timing.Tick.
+	eagerFor = 10 * time.Minute
 )
 
+// isolation is what a node remembers of one cut. A check holds its clients up, so most of this keeps a sign that has
+// led nowhere from beginning another.
 type isolation struct {
-	stage   atomic.Uint32
-	began   atomic.Int64
-	since   atomic.Int64                    // the last answer of a peer before it
-	prober  atomic.Pointer[topology.NodeID] // whose probe was the first in it; nil: none has come
-	begun   await.Signal                    // wakes the lookout
-	changed await.Broadcast                 // the stage has moved on from probed
+	began time.Time
 
-	accepted atomic.Bool                     // see checkAfterAcceptance
-	acceptor atomic.Pointer[topology.NodeID] // whose machine has done so; nil after the check that follows
+	probed   bool // the probe of a member has begun a check
+	accepted bool // an accepted dial has begun one
+	inVain   bool // a check has led nowhere although peers answer, so only the answer of a witness begins another
+	apart    bool // witnesses answer, but the node cannot rejoin them, so nothing does
 
-	// A check holds the node's clients up, so one that has led nowhere is not repeated for the same reason.
-	heardInVain atomic.Bool // peers answer, but none is a witness of the cut: a new node has come, say
-	apart       atomic.Bool // witnesses answer, but the node cannot rejoin them
+	caller   topology.NodeID // who has last probed this node or accepted its dial
+	calledAt time.Time
 
-	severalUntil time.Duration // see hasSeveralPeers; it belongs to run
+	turn      int // the place of the lookout's next witness
+	nextRound time.Time
+	ignoring  map[topology.NodeID]time.Time // since when a witness's machine ignores dials; zero once it has reacted
 }
 
-// watchIsolation follows each tick, and ends an isolation by a check or by recheck.
-func (g *Gate) watchIsolation(c cluster, recheck func(Absence)) {
-	i := &g.isolation
-	secluded := g.secluded() // first, or a check that is just ending could leave its stage behind
-	stage := i.stage.Load()
-	silent := g.Silent()
+// noticeCut is the rule of connected and stranded.
+func (m *machine) noticeCut() {
+	if !m.silent() {
+		return
+	}
+	m.since = m.heard
 
 	switch {
-	case stage == connected:
-		if several := i.hasSeveralPeers(c, g.clock.Elapsed()); silent && several && c.suspects {
-			i.began.Store(int64(g.clock.Elapsed()))
-			i.since.Store(g.heard.Load())
-			i.heardInVain.Store(false)
-			i.apart.Store(false)
-			i.prober.Store(nil)
-			i.accepted.Store(false)
-			i.acceptor.Store(nil)
-			i.stage.Store(cutOff)
-			i.begun.Notify()
+	case m.suspects() && m.hasMembers() && m.now.Before(m.severalUntil):
+		m.isolation = &isolation{began: m.now, ignoring: map[topology.NodeID]time.Time{}}
+		m.enter(isolated)
+	case m.isSecluded():
+		m.seclude()
+	}
+}
+
+func (m *machine) suspects() bool { return count(m.facts.peers, membership.Suspect) > 0 }
+
+// mayBeSecluded tells whether membership misses somebody for whom no check has looked yet. Without that, a silence
+// only means that this node is starved, or has nobody to hear.
+func (m *machine) mayBeSecluded() bool {
+	droppedAll := !m.hasMembers() && (len(m.dropped) > 0)
+
+	return (m.suspects() || droppedAll) && m.heard.After(m.excused)
+}
+
+func (m *machine) isSecluded() bool {
+	return m.silent() && m.mayBeSecluded() && (m.now.Sub(m.usedAt) >= m.holdDown)
+}
+
+func (m *machine) seclude() {
+	m.idle = true
+	m.enter(secluded)
+}
+
+// advanceIsolation is the rule of isolated.
+func (m *machine) advanceIsolation() {
+	switch {
+	case m.isSecluded():
+		m.seclude()
+	case !m.silent() && !m.isolation.inVain:
+		m.beginCheck()
+	case !m.silent() && m.hasMembers(): // commands have waited in vain once, so it serves until a member objects
+		m.emit(effect{kind: doRecheck, absence: m.cut()})
+		m.isolation = nil
+		m.serve()
+	default:
+		m.lookOut()
+	}
+}
+
+// cut returns the present cut as an Absence.
+func (m *machine) cut() Absence {
+	if m.isolation == nil {
+		return Absence{}
+	}
+
+	return Absence{Isolated: max(m.now.Sub(m.isolation.began), 1)}
+}
+
+// lookOut asks the next witnesses when the last ones have had their time.
+func (m *machine) lookOut() {
+	i := m.isolation
+	lasted := m.now.Sub(i.began)
+	if m.awaitsWitnesses() || i.apart || (lasted >= droppedFor) || !m.passed(i.nextRound) {
+		return
+	}
+
+	// Refusals come at once, and a check may end at once. Neither must make the rounds follow each other faster.
+	i.nextRound = m.now.Add(timing.Beat)
+	m.questions = m.questions[:0]
+
+	witnesses := m.witnesses()
+	for range min(len(witnesses), lookoutWidth) {
+		witness := witnesses[i.turn%len(witnesses)]
+		i.turn++
+
+		m.ask(witness, lasted > eagerFor)
+		if _, dialled := i.ignoring[witness.ID]; !dialled {
+			i.ignoring[witness.ID] = m.now
 		}
-	case secluded: // its check does the same
-	case !silent && !i.heardInVain.Load() && i.awaitsCheck():
-		g.checkAfterIsolation()
-	case c.members > 1 && (!silent || stage == probed):
-		recheck(Absence{Isolated: g.isolatedFor()})
-		g.endIsolation()
+	}
+
+	m.passed(m.now.Add(lookoutRound))
+}
+
+// takeProbe takes a member's probe for a sign. Members take a node back only after a probe, and then send clients to
+// it. On a starved machine that is seconds before they answer.
+func (m *machine) takeProbe(from topology.NodeID) {
+	if !m.isolation.probed { // the barrier can ask only members of the View
+		m.emit(effect{kind: doDial, member: topology.Member{ID: from}})
+	}
+
+	m.takeSign(from, &m.isolation.probed)
+}
+
+// takeAcceptance takes an accepted dial for a sign, if that machine has ignored dials so far. An acceptance at the
+// first dial shows nothing: the machine of a frozen process accepts too, and so does a sidecar.
+func (m *machine) takeAcceptance(by topology.NodeID) {
+	i := m.isolation
+	since := i.ignoring[by]
+	i.ignoring[by] = time.Time{}
+
+	if !i.accepted && !since.IsZero() && (m.now.Sub(since) >= timing.Slow) {
+		m.takeSign(by, &i.accepted)
 	}
 }
 
-// hasSeveralPeers follows each tick outside of an isolation. Of two nodes, neither is the one that is cut off. But a
-// third that is away for a restart may come back on the other side.
-func (i *isolation) hasSeveralPeers(c cluster, now time.Duration) bool {
-	if c.members > 2 {
-		i.severalUntil = now + restartWithin
-	}
+// takeSign notes that a member is there, although it has not answered. The first sign of each kind begins a check.
+func (m *machine) takeSign(of topology.NodeID, spent *bool) {
+	i := m.isolation
+	i.caller = of
+	i.calledAt = m.now
 
-	return (c.members > 1) && (now < i.severalUntil)
-}
-
-// awaitsCheck tells whether the answer of a witness would begin a check.
-func (i *isolation) awaitsCheck() bool { return (i.stage.Load() != connected) && !i.apart.Load() }
-
-// checkAfterIsolation says that the network is back. Commands on keys wait from now on, if the node has served in isolation.
-func (g *Gate) checkAfterIsolation() {
-	if !g.secluded() && g.isolation.awaitsCheck() {
-		g.seclusion.seclude(g.isolation.since.Load())
-	}
-
-	g.beginCheck()
-}
-
-// checkAfterAcceptance is checkAfterIsolation for a member whose machine is reached again. Its process may be frozen, and the
-// check would wait long for it, so that happens once in an isolation.
-func (g *Gate) checkAfterAcceptance(by topology.NodeID) {
-	if i := &g.isolation; !i.accepted.Swap(true) {
-		i.acceptor.Store(&by)
-		g.checkAfterIsolation()
-	}
-}
-
-// isolatedFor returns the length of the present isolation; 0 if there is none.
-func (g *Gate) isolatedFor() time.Duration {
-	if g.isolation.stage.Load() == connected {
-		return 0
-	}
-
-	return max(g.clock.Elapsed()-time.Duration(g.isolation.began.Load()), 1)
-}
-
-// endIsolation follows a recheck.
-func (g *Gate) endIsolation() {
-	i := &g.isolation
-	if g.Silent() {
-		i.stage.CompareAndSwap(probed, oneWay)
-	} else {
-		i.stage.Store(connected)
-	}
-
-	i.changed.Notify()
-}
-
-// Probed is called before a member's probe is answered. In an isolation it calls first, and then waits briefly for the check or the recheck.
-func (g *Gate) Probed(ctx context.Context, by topology.NodeID, first func()) {
-	i := &g.isolation
-	if g.secluded() { // no command reaches its entries, as long as the check does not give up on this member
-		i.prober.CompareAndSwap(nil, &by)
-		return
-	}
-
-	if i.stage.CompareAndSwap(cutOff, probed) && !i.heardInVain.Load() {
-		i.prober.Store(&by)
-		g.checkAfterIsolation()
-	}
-	if i.stage.Load() != probed {
-		return
-	}
-
-	first()
-	g.wake.Notify()
-
-	ctx, cancel := context.WithTimeout(ctx, probeHold)
-	defer cancel()
-	await.Until(ctx, i.changed.Changed, func() bool { return (i.stage.Load() != probed) || g.secluded() })
-}
-
-// wasProbedBy tells whether a member is known to reach this node in its isolation.
-func (i *isolation) wasProbedBy(id topology.NodeID) bool {
-	prober := i.prober.Load()
-	stage := i.stage.Load()
-
-	return ((stage == cutOff) || (stage == probed)) && (prober != nil) && (*prober == id)
-}
-
-// isThere tells whether a member that does not answer has shown that the cut has ended, and so may only be slow.
-func (i *isolation) isThere(id topology.NodeID) bool {
-	acceptor := i.acceptor.Load()
-
-	return i.wasProbedBy(id) || ((acceptor != nil) && (*acceptor == id))
-}
-
-// forgetIdleProbe follows a second cut. A probe from the seclusion before it says nothing of the next check.
-func (i *isolation) forgetIdleProbe() {
-	if i.stage.Load() == cutOff {
-		i.prober.Store(nil)
+	if !*spent && !i.inVain && !m.holdsKeys() {
+		*spent = true
+		m.beginCheck()
 	}
 }

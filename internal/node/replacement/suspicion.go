@@ -7,7 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 )
 
-// The gate takes a cut to end with the first answer of any peer. A reader that counts absences needs a coarser
+// The machine takes a cut to end with the first answer of any peer. A reader that counts absences needs a coarser
 // measure, or it would count a node that hears a single member as present: the time in which most members are suspected.
 
 type suspicion struct {

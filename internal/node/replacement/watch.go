@@ -3,14 +3,20 @@ package replacement
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
+
+// tick is the time between the steps of a node that has members.
+const tick = 200 * time.Millisecond
 
 // Barrier is the part of handoff.Runner that asks the members for the node's slots.
 type Barrier interface {
@@ -45,11 +51,13 @@ type Parts struct {
 	Gate   *Gate
 	Logger *slog.Logger
 
-	Discovers bool // see Stranded.Discovered
+	// Discovers says that the seeds come from a discovery, which lists the same nodes for all. Only then may the members
+	// wait for a stranded node to call: its own list may lack them.
+	Discovers bool
 
 	// Published returns the View, and the members of the snapshot from which it was made.
 	Published  func() (*topology.View, []membership.Peer)
-	Membership func() Membership // called only once there have been other members
+	Membership func() Membership // nil until it has started
 	Barrier    Barrier
 	Conns      Conns
 	Conn       respclient.Options // of a member's connection
@@ -60,44 +68,235 @@ type Parts struct {
 	OnAbsence func(Absence)
 }
 
-// Watch notices the absences of one node, and finds out whether it was replaced in them.
+// Watch drives the machine of one node. Whoever has an event makes the step, so the Gate shows its result when the
+// call returns. A step does not wait for the network or the barrier: that is left to jobs, each with a goroutine.
 type Watch struct {
-	Stranded Stranded
-
 	p    Parts
 	gate *Gate
 
 	tenures   tenures
-	dropped   droppedMembers
 	suspicion suspicion
+
+	ctx     context.Context // of the jobs; it ends with Run
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	machine machine
+	jobs    map[job]context.CancelFunc // those that the machine has not cancelled
+	tell    func(until time.Time)      // the server in front
 }
 
-// NewWatch makes a Watch. Its gate closes unless Run is called.
+// NewWatch makes a Watch. Once there are other members, its gate closes unless Run is called.
 func NewWatch(p Parts) *Watch {
-	return &Watch{Stranded: Stranded{Discovered: p.Discovers}, p: p, gate: p.Gate}
+	w := &Watch{
+		p:       p,
+		gate:    p.Gate,
+		machine: machine{self: p.Self.ID, holdDown: p.Gate.holdDown},
+		jobs:    map[job]context.CancelFunc{},
+		tell:    func(time.Time) {},
+	}
+	w.ctx, w.stop = context.WithCancel(context.Background())
+	w.gate.demand = func() { w.report(event{kind: evCommand}) }
+
+	return w
 }
 
-// Run keeps the gate open until ctx ends.
+// Attach makes a server hold its commands too, from the time that it is told on; zero: never.
+func (w *Watch) Attach(tell func(until time.Time)) {
+	w.mu.Lock()
+	w.tell = tell
+	w.mu.Unlock()
+
+	w.report(event{kind: evTick})
+}
+
+// Run gives the machine its ticks, until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
-	var looking sync.WaitGroup
-	defer looking.Wait()
-	l := lookout{gate: w.gate, witnesses: w.witnesses, ask: w.askEvery}
-	looking.Go(func() { l.run(ctx) }) // ends with ctx
+	for await.Within(ctx, w.toNextStep(), w.gate.wake) {
+		w.step(event{kind: evTick})
+	}
 
-	w.gate.run(ctx, watched{
-		cluster: w.cluster,
-		recheck: func(a Absence) { w.recheck(ctx, a) },
-		check:   func(silent, isolated time.Duration) outcome { return w.checkPlace(ctx, silent, isolated) },
-	})
+	w.mu.Lock() // so that no step is about to start a job
+	w.stop()
+	w.mu.Unlock()
+
+	w.running.Wait()
 }
 
-// Follow takes a change of the View, and must precede its publication.
-func (w *Watch) Follow(old, next *topology.View, members []membership.Peer) {
-	now := w.now()
-	w.tenures.note(old, next, members, now)
+func (w *Watch) toNextStep() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 
-	for _, addr := range w.dropped.note(old, next, members, now, w.gate.Silent()) {
-		w.p.Conns.ReconnectTo(addr)
+	wait := time.Hour
+	if w.machine.needsTicks() {
+		wait = w.gate.clock.ToNextTick(tick)
+	}
+	if !w.machine.wakeAt.IsZero() {
+		wait = min(wait, w.machine.wakeAt.Sub(w.now()))
+	}
+
+	return wait
+}
+
+// report is step for any goroutine but that of Run, whose timer may have to change.
+func (w *Watch) report(ev event) []effect {
+	defer w.gate.wake.Notify()
+
+	return w.step(ev)
+}
+
+// step gives the machine an event, and carries out the effects.
+func (w *Watch) step(ev event) []effect {
+	effects := w.decide(ev)
+
+	for _, e := range effects {
+		switch e.kind {
+		case doDial:
+			w.p.Membership().Check(e.member.ID)
+		case doReconnect:
+			w.p.Conns.ReconnectTo(e.member.Addr())
+		case doLogReplaced:
+			w.logReplaced(e)
+		case doLogApart:
+			w.p.Logger.Warn("this node was replaced and cannot rejoin, although members answer; it serves on by itself",
+				"advice", "check that the gossip port is open")
+		}
+	}
+
+	return effects
+}
+
+// decide is the part of a step that must keep the order of the events: it shows the state, and starts and cancels jobs.
+func (w *Watch) decide(ev event) []effect {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.gate.clock.Refresh() // a machine that was suspended does not show on the monotonic clock
+	elapsed := w.gate.clock.Elapsed()
+	effects := w.machine.step(w.now(), w.facts(), ev)
+	w.gate.show(&w.machine, elapsed, w.tell)
+
+	for _, e := range effects {
+		switch e.kind {
+		case doAskWitness:
+			w.start(e, w.askAfterCut)
+		case doRecheck, doReadBarrier:
+			w.start(e, w.followBarrier)
+		case doCancel:
+			w.jobs[e.job]()
+			delete(w.jobs, e.job)
+		}
+	}
+
+	return effects
+}
+
+func (w *Watch) facts() facts {
+	v, peers := w.p.Published()
+	f := facts{
+		members:       v.Members(),
+		peers:         peers,
+		heard:         time.Unix(0, w.gate.heard.Load()),
+		probeAnswered: time.Unix(0, w.gate.probeAnswered.Load()),
+		used:          w.gate.keys.CompareAndSwap(keysUsed, keysUnused),
+	}
+
+	if m := w.p.Membership(); m != nil {
+		f.latest = m.Snapshot().Members
+	}
+
+	return f
+}
+
+// start runs an effect that may block. w.mu is held.
+func (w *Watch) start(e effect, run func(context.Context, effect)) {
+	ctx := w.ctx
+	if e.job != noJob {
+		ctx, w.jobs[e.job] = context.WithCancel(ctx)
+	}
+
+	if w.ctx.Err() == nil {
+		w.running.Go(func() { run(ctx, e) }) // ends with ctx
+	}
+}
+
+// followBarrier is the job of doRecheck and doReadBarrier. Each call of the barrier can take seconds while it merges.
+func (w *Watch) followBarrier(ctx context.Context, e effect) {
+	ticker := time.NewTicker(timing.Tick)
+	defer ticker.Stop()
+
+	suspensions := w.p.Barrier.Counts().Suspensions
+	if e.kind == doRecheck {
+		w.recheck(e)
+	}
+
+	for (e.job != noJob) && (ctx.Err() == nil) {
+		changed := w.p.Barrier.Changed()
+		c := w.p.Barrier.Counts()
+		r := reading{unconfirmed: c.Unconfirmed, doubted: c.Doubted, suspended: c.Suspensions > suspensions, owesSlots: c.Lost > 0}
+		w.report(event{kind: evBarrierRead, job: e.job, barrier: r})
+
+		select {
+		case <-changed:
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (w *Watch) recheck(e effect) {
+	stood := e.absence.Stood
+	w.suspicion.stood.Add(int64(stood))
+	w.p.OnAbsence(e.absence)
+
+	if stood == 0 {
+		w.p.Conns.Reconnect()
+	}
+	w.p.Barrier.Recheck(stood)
+	w.report(event{kind: evBarrierAsked, job: e.job})
+
+	if stood > 0 {
+		w.p.AwaitScripts() // they must store their writes behind the closed gate: dispatch/late.go
+	}
+}
+
+func (w *Watch) logReplaced(e effect) {
+	how := slog.String("cut_off", w.now().Sub(e.since).Round(time.Millisecond).String())
+	if e.absence.Stood > 0 {
+		how = slog.String("stood_still", e.absence.Stood.Round(time.Millisecond).String())
+	}
+
+	w.p.Logger.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change", how)
+}
+
+// Follow takes a change of the View, and must precede its publication. It tells whether a stranded node has found its
+// cluster, and must stop serving until the members have agreed.
+func (w *Watch) Follow(old, next *topology.View, members []membership.Peer) (afresh bool) {
+	w.tenures.note(old, next, members, w.now())
+	effects := w.report(event{kind: evNextView, next: next.Members(), peers: members})
+
+	return slices.ContainsFunc(effects, func(e effect) bool { return e.kind == doStartAfresh })
+}
+
+// Adopted follows the publication of each View.
+func (w *Watch) Adopted() { w.report(event{kind: evTick}) }
+
+// TriedSeeds takes the result of a starting node's round over its seeds.
+func (w *Watch) TriedSeeds(failed bool) { w.report(event{kind: evSeedsTried, failed: failed}) }
+
+// Stranded tells whether the members should leave this node alone, since it has lately failed to reach any seed.
+func (w *Watch) Stranded() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	return w.p.Discovers && w.machine.isNewlyStranded(w.now())
+}
+
+// Probed must precede the answer to a member's probe, after which that member may send clients to this node.
+func (w *Watch) Probed(by topology.NodeID) {
+	if w.gate.attentive.Load() {
+		w.report(event{kind: evProbe, from: by})
 	}
 }
 
@@ -107,60 +306,4 @@ func (w *Watch) view() *topology.View {
 	v, _ := w.p.Published()
 
 	return v
-}
-
-func (w *Watch) cluster() cluster {
-	v, members := w.p.Published()
-
-	return cluster{members: v.Len(), suspects: count(members, membership.Suspect) > 0, dropped: w.dropped.any()}
-}
-
-func count(members []membership.Peer, health membership.Health) (n int) {
-	for _, p := range members {
-		if p.Health == health {
-			n++
-		}
-	}
-
-	return n
-}
-
-// recheck asks the members for this node's slots, and waits until all agree or one objects.
-func (w *Watch) recheck(ctx context.Context, a Absence) {
-	barrier := w.p.Barrier
-	began := time.Now()
-	before := barrier.Counts().Suspensions
-	w.beginRecheck(a)
-
-	until := began.Add(RecheckWait)
-	if a.Stood > 0 {
-		until = w.gate.answersDue(began)
-		w.gate.note()
-		w.p.AwaitScripts() // they must store their writes behind the closed gate: dispatch/late.go
-	}
-
-	w.gate.awaitMembers(ctx, until, barrier.Changed, func() bool { return !barrier.Counts().Unconfirmed })
-	if a.Stood > 0 {
-		w.gate.awaitHeardMembers(ctx, a.Stood, barrier.Changed, func() bool { return !barrier.Counts().Doubted })
-	}
-
-	if barrier.Counts().Suspensions > before {
-		w.logReplaced("stood_still", a.Stood)
-	}
-}
-
-// beginRecheck does not wait for the members.
-func (w *Watch) beginRecheck(a Absence) {
-	w.suspicion.stood.Add(int64(a.Stood))
-	w.p.OnAbsence(a)
-
-	if a.Stood == 0 {
-		w.p.Conns.Reconnect()
-	}
-	w.p.Barrier.Recheck(a.Stood)
-}
-
-func (w *Watch) logReplaced(how string, lasted time.Duration) {
-	w.p.Logger.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",
-		how, lasted.Round(time.Millisecond).String())
 }

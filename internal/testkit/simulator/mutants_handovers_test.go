@@ -124,8 +124,8 @@ var handoverMutants = []mutant{
 	},
 	{
 		name:  "an isolated node serves until a starved witness has answered",
-		file:  "../node/replacement/lookout.go",
-		right: "l.gate.checkAfterAcceptance(m.ID)",
+		file:  "../node/replacement/isolation.go",
+		right: "m.takeSign(by, &i.accepted)",
 		wrong: "",
 		pkg:   "../node/replacement",
 		test:  "TestIsolatedNodeHoldsCommandsBeforeASlowWitnessAnswers",

@@ -28,11 +28,11 @@ var moveMutants = []mutant{
 	},
 	{
 		name:  "requests give up on the gate while the barrier merges",
-		file:  "../node/replacement/starved.go",
-		right: "g.starved.Store(true)\n\n\tfor ",
-		wrong: "for ",
+		file:  "../node/replacement/gate.go",
+		right: "g.awaitFor(ctx, maxGateWait, g.Passed)",
+		wrong: "g.awaitFor(ctx, 2*recheckWait, g.Passed)",
 		pkg:   "../node/replacement",
-		test:  "TestRequestsWaitWhileTheBarrierMergesTheFirstAnswer",
+		test:  "TestRequestGivesUpOnABarrierThatStaysBusy",
 	},
 	{
 		name:  "a refusal by the giver's successor ends an import",
@@ -124,7 +124,7 @@ var moveMutants = []mutant{
 	},
 	{
 		name:    "a member that has joined since is a witness of a cut",
-		file:    "../node/replacement/poll.go",
+		file:    "../node/replacement/witness.go",
 		right:   "w.tenures.metAfter(m.ID, since)",
 		wrong:   "false",
 		script:  "test-node-joins-during-a-silent-death",
@@ -349,8 +349,8 @@ var moveMutants = []mutant{
 	{
 		name:  "a check ends although its witnesses are being dropped",
 		file:  "../node/replacement/check.go",
-		right: "!slices.ContainsFunc(c.steadyWitnesses(), c.w.seesAlive)",
-		wrong: "false",
+		right: "!slices.ContainsFunc(m.reached, staying)",
+		wrong: "(staying == nil)",
 		pkg:   "../node/replacement",
 		test:  "TestCheckOutlastsWitnessesThatAreDroppedAsTheNetworkReturns",
 	},
@@ -548,9 +548,9 @@ var moveMutants = []mutant{
 	},
 	{
 		name:  "a node is not isolated while a third restarts",
-		file:  "../node/replacement/isolation.go",
-		right: "i.severalUntil = now + restartWithin",
-		wrong: "i.severalUntil = now + 1",
+		file:  "../node/replacement/machine.go",
+		right: "now.Add(restartWithin)",
+		wrong: "now.Add(1)",
 		pkg:   "../node/replacement",
 		test:  "TestOneOfTwoCanBeIsolatedWhileAThirdRestarts",
 	},
@@ -565,7 +565,7 @@ var moveMutants = []mutant{
 	{
 		name:  "a secluded node forgets who has probed it",
 		file:  "../node/replacement/isolation.go",
-		right: "i.prober.CompareAndSwap(nil, &by)",
+		right: "i.caller = of",
 		wrong: "",
 		pkg:   "../node/replacement",
 		test:  "TestMemberThatHasProbedASecludedNodeIsWaitedFor",
