@@ -27,6 +27,7 @@ type question struct {
 	job     job // noJob once the witness has answered, or its time is up
 	witness topology.Member
 	asked   time.Time
+	wait    time.Duration // how long it has so far
 }
 
 func (m *machine) witnesses() []topology.Member {
@@ -40,7 +41,8 @@ func (m *machine) witnesses() []topology.Member {
 
 func (m *machine) ask(witness topology.Member, seldom bool) {
 	j := m.start(effect{kind: doAskWitness, member: witness, since: m.since, seldom: seldom})
-	m.questions = append(m.questions, question{job: j, witness: witness, asked: m.now})
+	m.questions = append(m.questions, question{job: j, witness: witness, asked: m.now, wait: CheckWait})
+	m.passed(m.now.Add(CheckWait))
 }
 
 // openQuestion returns nil if the job is no question, or has ended.
@@ -57,8 +59,11 @@ func (m *machine) openQuestion(j job) *question {
 func (m *machine) awaitsWitnesses() (open bool) {
 	for i := range m.questions {
 		q := &m.questions[i]
-		if (q.job != noJob) && m.passed(q.asked.Add(m.patienceWith(q.witness.ID))) {
-			m.cancel(&q.job)
+		if (q.job != noJob) && m.passed(q.asked.Add(q.wait)) {
+			q.wait = m.patienceWith(q.witness.ID)
+			if m.passed(q.asked.Add(q.wait)) {
+				m.cancel(&q.job)
+			}
 		}
 
 		open = open || (q.job != noJob)
@@ -67,8 +72,8 @@ func (m *machine) awaitsWitnesses() (open bool) {
 	return open
 }
 
-// patienceWith returns how long a witness has to answer. Giving up on one that is only slow would release
-// commands to entries that may be old.
+// patienceWith returns how long a witness has in all, when its time so far is up. Giving up on one that is only slow
+// would release commands to entries that may be old.
 func (m *machine) patienceWith(id topology.NodeID) time.Duration {
 	i := m.isolation
 

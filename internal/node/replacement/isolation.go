@@ -131,8 +131,6 @@ func (m *machine) lookOut() {
 			i.ignoring[witness.ID] = m.now
 		}
 	}
-
-	m.passed(m.now.Add(lookoutRound))
 }
 
 // takeProbe takes a member's probe for a sign. Members take a node back only after a probe, and then send clients to

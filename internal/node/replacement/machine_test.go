@@ -174,7 +174,10 @@ func TestWitnessThatAnswersProbesIsWaitedFor(t *testing.T) {
 	w.peersAnswer = true
 	w.contact()
 	w.see(alive, suspect)
-	w.wantHeld(slowWait)
+	w.pass(2 * time.Second)
+
+	w.see(suspect, suspect) // on a starved machine, not every probe is in time
+	w.wantHeld(slowWait - 2*time.Second)
 }
 
 func TestMemberThatHasProbedASecludedNodeIsWaitedFor(t *testing.T) {
