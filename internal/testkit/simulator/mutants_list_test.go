@@ -517,8 +517,8 @@ var mutants = []mutant{
 		file:  "../node/replacement/check.go",
 		right: "!m.silent() && m.isAlive(id)",
 		wrong: "false",
-		pkg:   "../testkit/clustertest",
-		test:  "TestSlowMembersPassedForSilentOnesAfterACut",
+		pkg:   "../node/replacement",
+		test:  "TestWitnessThatAnswersProbesIsWaitedFor",
 	},
 	{
 		name:  "slow members pass for silent ones after a freeze",
