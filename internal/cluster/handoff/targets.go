@@ -35,7 +35,7 @@ type Targets struct {
 	// Ended are the members of the targets before that are gone for certain: they have left, or their ports
 	// refuse connections. Hash does not cover them.
 	Ended []Peer
-	// Afresh has the node stop serving until the members have agreed, since they have the entries: see replacement.Stranded.
+	// Afresh has the node stop serving until the members have agreed, since they have the entries: see replacement/stranded.go.
 	// Hash does not cover it.
 	Afresh bool
 }
