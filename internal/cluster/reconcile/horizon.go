@@ -65,11 +65,10 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		h.notBefore(until + 1)
 		rules.add(RuleStoppedBefore)
 	}
-	if at := b.sharedHandover(other); !isLeftOver && at != 0 {
-		h.notBefore(at + 1)
-	}
-	// Copies were written before their branch was born, so every change counts against them.
-	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended() || g.Mixed) }) {
+	// Copies were written before their branch was born, so every change counts against them. But not those from
+	// before a handover that they have been through: they have got these.
+	isCopy := func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended() || g.Mixed) }
+	if !isLeftOver && slices.ContainsFunc(b.Gaps, isCopy) {
 		// A process that saves has waited for its copies, so what clients made of them since is sound.
 		if other.Stored {
 			h.rewritten = h.listed
@@ -77,6 +76,9 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 			h.rewritten = min(h.listed, other.timed())
 		}
 		h.listed = 1
+	}
+	if at := b.sharedHandover(other); !isLeftOver && at != 0 {
+		h.notBefore(at + 1)
 	}
 	if taken := b.takenAt(other); taken != never { // it has judged them by the earlier ones
 		h.listed = max(h.listed, taken)
