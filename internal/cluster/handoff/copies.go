@@ -27,6 +27,7 @@ type Copies struct {
 	words  []atomic.Uint32           // the holding of each slot
 	tagged []atomic.Uint64           // a bit for each slot that has a sender
 	peers  atomic.Pointer[[]*copier] // a sender's tag - 1 is an index; only grows
+	trails Trails
 }
 
 func newCopies(slots int) *Copies {
@@ -317,6 +318,9 @@ func (b *Barrier) parkCopies(slot uint16, of Peer) {
 	h := reconcile.Copies(b.holders.termOf(slot, of), b.millis())
 	h.After = b.roster.Finished()
 	h.Gaps[0].Heard = b.heardBy(slot)
+	if hasTrail(b, slot) {
+		h.Gaps[0].Trail = b.copies.trails.of(slot)
+	}
 	if b.copies.Reserve(slot) {
 		h = b.promoteReserve(slot, h)
 	}
@@ -364,7 +368,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 }
 
 // pullable are the slots whose entries this node would take: not those of which it has a
-// vanished owner's first copies, since others have no newer ones. A node that has just been away cannot
+// vanished owner's only copies, or its first without a trail. A node that has just been away cannot
 // know that: the owner may have handed the slot over before it went. For the same reason a member
 // that serves the slot exports it in any case. So does one with a warm file: copies give way to that.
 func (b *Barrier) pullable(asked *Set) []Range {
@@ -373,7 +377,7 @@ func (b *Barrier) pullable(asked *Set) []Range {
 	}
 	pull := *asked
 	b.gained.Each(func(slot uint16) {
-		if of, ok := b.copies.Of(slot); ok && !b.alive(of) && !b.copies.Second(slot) {
+		if of, ok := b.copies.Of(slot); ok && !b.alive(of) && !b.copies.Second(slot) && !hasTrail(b, slot) {
 			pull.Remove(slot)
 		}
 	})

@@ -49,7 +49,7 @@ type Moves interface {
 // listedRules are the cases of the merge in which keys go by their fingerprints, or not at all.
 const listedRules reconcile.Rules = 1<<reconcile.RuleUntouched | 1<<reconcile.RuleChanged | 1<<reconcile.RuleLaterWrite |
 	1<<reconcile.RuleCopiesYield | 1<<reconcile.RuleLeftOver | 1<<reconcile.RuleStoppedBefore | 1<<reconcile.RuleAnyTime |
-	1<<reconcile.RuleRenewed | 1<<reconcile.RuleUnfetched
+	1<<reconcile.RuleRenewed | 1<<reconcile.RuleUnfetched | 1<<reconcile.RuleBehind
 
 // isSteady tells whether this node and a process both keep copies through moves and returns.
 func (b *Barrier) isSteady(p Peer) bool { return b.o.Steady != nil && b.o.Steady(p) }

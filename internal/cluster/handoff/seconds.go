@@ -4,7 +4,7 @@ import "slices"
 
 // When an owner and the holder of its first copies are lost together, as with a zone, the second copies
 // are all that is left. Their holder cannot know that, so it always offers them, and the new owner chooses.
-// It takes one set only: a key that just one of them has may have been deleted.
+// A key that just one of them has may have been deleted. So it takes one set only, unless trails tell those keys.
 //
 // The same choice protects a slot whose copies are moving: the new holder has second ones until they are complete.
 
@@ -16,6 +16,10 @@ func (b *Barrier) chooseCopies(slot uint16, parts []reported) []reported {
 
 	of, here := b.copies.Of(slot)
 	here = here && !b.alive(of)
+	if canJoinCopies(b, slot, parts, here) {
+		return parts
+	}
+
 	first := slices.ContainsFunc(parts, isFirst)
 	if here && first && b.copies.Second(slot) {
 		b.dropCopies(slot)
@@ -39,6 +43,13 @@ func (b *Barrier) chooseCopies(slot uint16, parts []reported) []reported {
 
 		return spare
 	})
+}
+
+// canJoinCopies tells whether all entries of a slot are copies with a trail. here says that this node has some.
+func canJoinCopies(b *Barrier, slot uint16, parts []reported, here bool) bool {
+	isOther := func(r reported) bool { return r.Used() && !(isUnserved(&r.Branch) && r.HasTrail()) }
+
+	return (b.history[slot] == nil) && (!here || hasTrail(b, slot)) && !slices.ContainsFunc(parts, isOther)
 }
 
 // hasBetterCopies tells whether this node has the first copies of a slot, and members have exported only their own. They

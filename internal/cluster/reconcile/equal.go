@@ -5,9 +5,17 @@ import "slices"
 // Equal compares every field. It uses no reflection, since requests wait while it runs for each slot that opens.
 func (h *History) Equal(o *History) bool {
 	return h.Born == o.Born && h.Restored == o.Restored && h.Saved == o.Saved && h.Private == o.Private && h.Brought == o.Brought &&
-		slices.Equal(h.Terms, o.Terms) && slices.Equal(h.Gaps, o.Gaps) && slices.Equal(h.Handovers, o.Handovers) &&
+		slices.Equal(h.Terms, o.Terms) && slices.EqualFunc(h.Gaps, o.Gaps, Gap.equal) && slices.Equal(h.Handovers, o.Handovers) &&
 		slices.Equal(h.Given, o.Given) && slices.Equal(h.Voided, o.Voided) && slices.Equal(h.After, o.After) &&
 		h.Unverified.equal(o.Unverified) && h.Filed.equal(o.Filed) && slices.EqualFunc(h.FiledLater, o.FiledLater, Filed.equal)
+}
+
+func (g Gap) equal(o Gap) bool {
+	if (g.Trail != nil) && (o.Trail != nil) && (g.Trail.Floor == o.Trail.Floor) && slices.Equal(g.Trail.Keys, o.Trail.Keys) {
+		o.Trail = g.Trail
+	}
+
+	return g == o
 }
 
 func (u Unverified) equal(o Unverified) bool {

@@ -83,6 +83,7 @@ const (
 	RuleRenewed
 	RuleUnfetched
 	RuleOutrun
+	RuleBehind
 	RuleCount
 )
 
@@ -112,6 +113,7 @@ var RuleNames = [RuleCount]string{
 	"an entry gives way to one that was renewed",
 	"copies stay that their original had not fetched",
 	"entries give way to whole copies whose log has overflowed",
+	"copies lose what further ones know to be changed",
 }
 
 // Rules is a set of rules.
@@ -157,9 +159,13 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	covered := func(t Term) bool {
 		return slices.ContainsFunc(branches, func(b Branch) bool { return b.Covers(t) })
 	}
+	behind := alignCopies(branches, covered)
 	results := make([]Result, len(branches))
 	for i := range branches {
 		results[i] = judge(now, branches, i, covered)
+	}
+	for _, a := range behind {
+		results[a.branch].catchUp(&branches[a.branch], &a)
 	}
 	for i := range branches {
 		settleDoubt(now, &branches[i], &results[i], branches, results)

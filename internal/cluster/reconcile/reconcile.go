@@ -46,6 +46,8 @@ type Gap struct {
 	Successor uint64
 	// Heard is the position of the copies among the holder's changes; 0: that is unknown. See Missed.Posted.
 	Heard uint64
+	// Trail names the last changes before that position; nil: none are known.
+	Trail *Trail
 	// Withheld says that some of those come from a warm file, so that none is served.
 	Withheld bool
 	// Since, if not 0, is when Node stopped running: anybody may have served in its place.
@@ -293,6 +295,7 @@ func (g Gap) join(o Gap) Gap {
 	}
 	g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, o.Holder.Ask), max(g.At, o.At), g.Copied || o.Copied
 	g.Successor = cmp.Or(g.Successor, o.Successor)
+	g.Trail = cmp.Or(g.Trail, o.Trail)
 	g.Withheld, g.Mixed = g.Withheld || o.Withheld, g.Mixed || o.Mixed
 	if g.Due == 0 || o.Due != 0 && o.Due < g.Due {
 		g.Due = o.Due
@@ -303,6 +306,7 @@ func (g Gap) join(o Gap) Gap {
 // cleared returns g as it is when the entries that it puts in doubt are gone.
 func (g Gap) cleared() Gap {
 	g.Due, g.Copied, g.Mixed, g.Withheld = 0, false, false, false
+	g.Trail = nil
 	return g
 }
 
