@@ -332,6 +332,7 @@ func (p *detector) dialFailed(now time.Time, q *peer, ev event) {
 		p.checkHoldDown(now, q)
 		return
 	}
+	p.noteAnswer(now)
 	q.nextDial = q.lastStart.Add(dialGap)
 	q.refusals = append(recent(q.refusals, now, refusalWindow), now)
 	if !p.checkRefusals(now, q) {
@@ -463,10 +464,7 @@ func (p *detector) heard(now time.Time, q *peer) {
 // acquit drops the evidence against q. If memberlist still reports it dead, the hold-down
 // restarts and ends with another dial.
 func (p *detector) acquit(now time.Time, q *peer) {
-	if p.guard == guardHolding && now.Sub(p.answeredAt) > p.hold {
-		p.reconnectedAt = now
-	}
-	p.answeredAt = now
+	p.noteAnswer(now)
 
 	p.change(q, func() {
 		q.forgetFailures()
@@ -501,52 +499,6 @@ func (p *detector) paused(now time.Time) {
 	}
 	p.act(action{kind: actPaused, text: gap.Round(time.Millisecond).String()})
 }
-
-// trustsSilence reports whether silence counts as evidence. If too many peers are silent
-// at once, this node suspects itself instead.
-func (p *detector) trustsSilence(now time.Time) bool {
-	if p.guard == guardOff {
-		if n := p.silentPeers(); n >= p.massLimit() {
-			p.guard, p.dirty = guardHolding, true
-			p.guardUntil = now.Add(guardMin + time.Duration(p.rng.Float64()*float64(guardMin)))
-			p.act(action{kind: actGuardOn, text: fmt.Sprintf("%d of %d peers are silent", n, p.members)})
-		}
-	}
-	return p.guard != guardHolding
-}
-
-// updateGuard advances the mass guard. When some peers are silent it dials more of them,
-// so that the guard does not depend on the few watched ones.
-func (p *detector) updateGuard(now time.Time) {
-	n := p.silentPeers()
-	switch {
-	case p.guard == guardHolding && n < p.massLimit():
-		p.guard, p.dirty = guardOff, true
-		p.act(action{kind: actGuardOff, text: "peers answer again"})
-	case p.guard == guardHolding && !now.Before(p.guardUntil):
-		p.guard, p.guardEnd, p.dirty = guardSpent, now, true
-		p.act(action{kind: actGuardOff, text: "the hold is over"})
-	case p.guard == guardSpent && n == 0:
-		p.guard = guardOff
-	}
-	if n < 2 || now.Sub(p.surveyAt) < 2*time.Second {
-		return
-	}
-	p.surveyAt = now
-	unsure := p.where(func(q *peer) bool { return p.isMember(q) && q.fails == 0 && now.Sub(q.lastGood) > 2*time.Second })
-	for _, q := range p.sample(unsure, 2*p.massLimit()) {
-		p.dialSoon(now, q)
-	}
-}
-
-// silentPeers counts the members whose last own dial got no answer. Refusals
-// do not count: a refusal is an answer, so our network works.
-func (p *detector) silentPeers() int {
-	return len(p.where(func(q *peer) bool { return q.silent && p.isMember(q) }))
-}
-
-// massLimit is max(2, 30 % of the members, this node included).
-func (p *detector) massLimit() int { return max(2, (3*(p.members+1)+9)/10) }
 
 func (q *peer) health() Health {
 	switch {
