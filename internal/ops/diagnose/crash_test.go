@@ -116,3 +116,20 @@ func TestStallingNodeCalledAHealthyOneDegraded(t *testing.T) {
 		t.Errorf("%+v, %+v", p.TopFinding, p.Also)
 	}
 }
+
+func TestCutSoonAfterAStartIsNoLoss(t *testing.T) {
+	c := newCluster(1)
+	c.SetStatus(source(victim), Status{StartedMS: c.AtMS + offsets[victim]})
+	c.run(8, func(v *h.Values) { v[h.Keys], v[h.MeasuredKeys] = 10_000, 10_000 })
+
+	member := c.Members[1]
+	c.kill(event.CauseSilent)
+	c.run(3, nil)
+	c.record(event.New(event.Joined, "active"))
+	c.Members = append(c.Members, member)
+	c.run(2, nil)
+
+	if losses := c.ClusterReport(c.State).Losses; len(losses) > 0 {
+		t.Errorf("%+v", losses)
+	}
+}

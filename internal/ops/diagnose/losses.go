@@ -95,6 +95,9 @@ func (s *draft) lastRow(e *sighting) (last history.Row, crashed bool) {
 		if started < e.AtMS-newsSpread || started > back.AtMS {
 			return last, false
 		}
+
+		// The process that runs now has not crashed, even if it had started just before the cut.
+		until = min(until, started)
 	}
 	if started > e.AtMS-newsSpread && e.Code == event.Restarted {
 		until = min(until, started) // the rows of the next process show no keys
