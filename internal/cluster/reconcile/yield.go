@@ -133,8 +133,11 @@ func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 			only[fingerprint] = true
 		}
 	}
+	// An edit of a kept copy is listed as a write. But what it has built on may have been changed at the owner.
+	namesMissed := exact && !b.Missed.Keys.Coarse
 	for _, c := range b.Changes.Keys {
-		if c.Blind || c.Written >= g.At || (c.Written != 0 && !exact) || sound(c.Fingerprint) {
+		written := (c.Written >= g.At) || ((c.Written != 0) && !exact)
+		if c.Blind || (written && !(namesMissed && g.kept())) || sound(c.Fingerprint) {
 			keep(c.Fingerprint)
 		}
 	}
