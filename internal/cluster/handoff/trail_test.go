@@ -64,6 +64,6 @@ func TestTrailBeginsAnewAfterChangesWithoutAStamp(t *testing.T) {
 
 	trails.Add(3, 102, 20)
 	if trail := trails.of(3); (trail.Floor != 20) || (len(trail.Keys) != 0) {
-		t.Errorf("%+v", trail)
+		t.Errorf("want no keys above the floor 20, got %+v", trail)
 	}
 }

@@ -63,7 +63,7 @@ func TestCompleteCopiesDoNotGoForOnesThatWereBeingFilled(t *testing.T) {
 	filling.Entries = 3
 
 	if _, results := Merge(trailNow, []Branch{copiesAt(1, trailNow, 9, nil), filling}, nil); results[0].Drop || !results[0].IsZero() {
-		t.Errorf("%+v", results[0])
+		t.Errorf("want all of them to stay, got %+v", results[0])
 	}
 }
 
@@ -73,7 +73,7 @@ func TestTrailsTravelInAnInventory(t *testing.T) {
 
 	got, err := Decode(sent.Encode())
 	if (err != nil) || !reflect.DeepEqual(got.Parts[0].Gaps[0].Trail, part.Gaps[0].Trail) {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("want the same trail, got %+v, %v", got, err)
 	}
 
 	if stored := part.WithoutTrails(); stored.HasTrail() || !part.HasTrail() {

@@ -103,7 +103,8 @@ func TestCopiesNeverHaveHalfOfATransaction(t *testing.T) {
 						t.Errorf("the copies add up to %d, and %d are absent; want 0 and none", sum, absent)
 					}
 					keptAside.CompareAndSwap(false, b.receiver.AsideBytes() > 0)
-					if left--; left > 0 {
+					left--
+					if left > 0 {
 						b.transfer(meanwhile, 10)
 					}
 					return nil, nil

@@ -130,6 +130,6 @@ func TestCutSoonAfterAStartIsNoLoss(t *testing.T) {
 	c.run(2, nil)
 
 	if losses := c.ClusterReport(c.State).Losses; len(losses) > 0 {
-		t.Errorf("%+v", losses)
+		t.Errorf("want no loss, got %+v", losses)
 	}
 }

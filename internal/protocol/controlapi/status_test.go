@@ -43,10 +43,10 @@ func TestSmallReplicaIsToldOfMemoryAndNotOfWeight(t *testing.T) {
 	}
 
 	if got := MemoryNote(&nodes[0], nodes); !strings.Contains(got, "small has less memory than the primary, first") {
-		t.Errorf("%q", got)
+		t.Errorf("want a note on its memory, got %q", got)
 	}
 	if got := MemoryNote(&nodes[1], nodes) + MemoryNote(&nodes[2], nodes); got != "" {
-		t.Errorf("%q", got)
+		t.Errorf("want no note on the others, got %q", got)
 	}
 }
 
