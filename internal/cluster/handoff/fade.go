@@ -35,6 +35,7 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 	doubted := b.fading[slot].doubted()
 	delete(b.fading, slot)
 	b.history[slot] = b.sharedHistory(slot, h)
+	b.hasTrails = b.hasTrails || ((h != nil) && h.HasTrail())
 	if h == nil {
 		delete(b.seals, slot)
 		b.forgetLoan(slot)

@@ -378,6 +378,9 @@ func (r *Runner) remindLoop() {
 				r.rec.Moving()
 			}
 			r.rec.Tick(since)
+			if !r.rec.Expects() {
+				forgetTrails(r.b)
+			}
 			r.noteWaits()
 			if dropped {
 				r.changed.Notify()

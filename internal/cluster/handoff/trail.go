@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -136,20 +135,17 @@ func hasTrail(b *Barrier, slot uint16) bool {
 	return !sealed && (b.heardBy(slot) != 0) && b.copies.trails.exists(slot)
 }
 
-// withoutSpentTrails follows a merge. Once the copies of both holders have met, nobody is left whom a trail could judge.
-func withoutSpentTrails(merged reconcile.History, parts []reported) reconcile.History {
-	first := slices.IndexFunc(parts, func(r reported) bool { return r.HasTrail() })
-	if first < 0 {
-		return merged
+// forgetTrails is for a time at which no member is absent, so no further copies can turn up. Trails take memory,
+// and keep slots from sharing their histories.
+func forgetTrails(b *Barrier) {
+	if !b.hasTrails {
+		return
 	}
 
-	for _, g := range parts[first].Gaps {
-		sameOwner := func(o reconcile.Gap) bool { return (o.Trail != nil) && (o.Holder.Process == g.Holder.Process) }
-		met := func(r reported) bool { return slices.ContainsFunc(r.Gaps, sameOwner) }
-		if (g.Trail != nil) && slices.ContainsFunc(parts[first+1:], met) {
-			return merged.WithoutTrails()
+	b.hasTrails = false
+	for slot, h := range b.history {
+		if (h != nil) && h.HasTrail() {
+			b.history[slot] = b.sharedHistory(uint16(slot), new(h.WithoutTrails()))
 		}
 	}
-
-	return merged
 }

@@ -230,6 +230,9 @@ func (r *Recorder) Lighten() {
 	}
 }
 
+// Expects reports whether another branch may yet turn up, or has just done so.
+func (r *Recorder) Expects() bool { return r.log.Now() < r.until }
+
 // Settled reports whether no member is missing or suspected, and nothing fades.
 func (r *Recorder) Settled() bool { return r.met && !r.suspect && !r.doubts && len(r.absent) == 0 }
 
