@@ -169,8 +169,11 @@ func (p *pagedCopies) next() *pagedCopy {
 	return p.unfinished[0]
 }
 
-// slots returns those with an unfinished collection.
+// slots returns those with a collection that is unfinished, or whose last part is only kept aside.
 func (p *pagedCopies) slots() (set handoff.Set) {
+	for _, c := range p.sent {
+		set.Add(c.slot)
+	}
 	for _, c := range p.unfinished {
 		if c.unfinished {
 			set.Add(c.slot)

@@ -58,6 +58,7 @@ type Follower struct {
 
 	confirmations atomic.Uint64
 	newest        atomic.Int64 // the stamp of the latest record
+	flushed       atomic.Int64 // the same of flushes
 	weight        atomic.Int64 // of the waiting records, up to countEvery less for each Log
 	bytes         atomic.Int64
 }
@@ -78,6 +79,9 @@ func (f *Follower) Bytes() int64 { return f.bytes.Load() }
 
 // Newest returns the stamp of the latest record.
 func (f *Follower) Newest() Stamp { return Stamp(f.newest.Load()) }
+
+// Flushed returns the stamp of the latest record of a flush.
+func (f *Follower) Flushed() Stamp { return Stamp(f.flushed.Load()) }
 
 // IsBehind tells whether a shard has records that are not part of a cut.
 func (f *Follower) IsBehind(shard int) bool { return f.behind.has(shard) }
@@ -104,6 +108,9 @@ func (f *Follower) Note(shard int, c *Change, millis int64) bool {
 	}
 	l.newest = f.clock.Now(millis)
 	raise(&f.newest, l.newest)
+	if c.Flags&Flush != 0 {
+		raise(&f.flushed, l.newest)
+	}
 
 	if waiting != nil {
 		waiting.last = l.newest
