@@ -19,10 +19,23 @@ func (e Entry) MayBeServing(now time.Time) bool {
 // Outnumbers tells whether so many members that hear each other are no majority beside those that may be serving.
 // Two nodes need none, or neither could stand in for the other.
 func (l List) Outnumbers(present int, now time.Time) bool {
+	var last time.Time
 	silent := 0
 	for _, e := range l {
-		if e.MayBeServing(now) {
-			silent++
+		if !e.MayBeServing(now) {
+			continue
+		}
+
+		silent++
+		if e.Since.After(last) {
+			last = e.Since
+		}
+	}
+
+	// Whoever was seen to stop since then was on this side. Its restart must not make a minority of the rest.
+	for _, e := range l {
+		if !e.Silent && e.MayReturn() && e.Since.After(last) {
+			present++
 		}
 	}
 
