@@ -320,6 +320,7 @@ func (b *Barrier) parkCopies(slot uint16, of Peer) {
 	h.Gaps[0].Heard = b.heardBy(slot)
 	if hasTrail(b, slot) {
 		h.Gaps[0].Trail = b.copies.trails.of(slot)
+		h.Gaps[0].Trail.Second = b.copies.Second(slot)
 	}
 	if b.copies.Reserve(slot) {
 		h = b.promoteReserve(slot, h)

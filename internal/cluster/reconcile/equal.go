@@ -11,7 +11,9 @@ func (h *History) Equal(o *History) bool {
 }
 
 func (g Gap) equal(o Gap) bool {
-	if (g.Trail != nil) && (o.Trail != nil) && (g.Trail.Floor == o.Trail.Floor) && slices.Equal(g.Trail.Keys, o.Trail.Keys) {
+	x := g.Trail
+	y := o.Trail
+	if (x != nil) && (y != nil) && (x.Floor == y.Floor) && (x.Second == y.Second) && slices.Equal(x.Keys, y.Keys) {
 		o.Trail = g.Trail
 	}
 

@@ -291,11 +291,16 @@ func (h History) bounded() History {
 
 func (g Gap) join(o Gap) Gap {
 	if o.Copied && (!g.Copied || o.Heard < g.Heard) {
+		if o.Heard > g.Heard { // a trail ends at its own position
+			g.Trail = nil
+		}
 		g.Heard = o.Heard
+	}
+	if (g.Trail == nil) && (o.Heard >= g.Heard) {
+		g.Trail = o.Trail
 	}
 	g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, o.Holder.Ask), max(g.At, o.At), g.Copied || o.Copied
 	g.Successor = cmp.Or(g.Successor, o.Successor)
-	g.Trail = cmp.Or(g.Trail, o.Trail)
 	g.Withheld, g.Mixed = g.Withheld || o.Withheld, g.Mixed || o.Mixed
 	if g.Due == 0 || o.Due != 0 && o.Due < g.Due {
 		g.Due = o.Due
@@ -306,7 +311,6 @@ func (g Gap) join(o Gap) Gap {
 // cleared returns g as it is when the entries that it puts in doubt are gone.
 func (g Gap) cleared() Gap {
 	g.Due, g.Copied, g.Mixed, g.Withheld = 0, false, false, false
-	g.Trail = nil
 	return g
 }
 

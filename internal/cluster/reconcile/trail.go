@@ -1,6 +1,10 @@
 package reconcile
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/storage/keylog"
+)
 
 // Two holders have copies of one owner, which vanishes. Their positions say which is behind, and the other's trail
 // says by which keys. Without those keys, all that it has is current at the further position. So the slot gets the
@@ -10,6 +14,8 @@ import "slices"
 type Trail struct {
 	Floor uint64   // changes up to this stamp may be missing
 	Keys  []Posted // with stamps that are no lower than those of their changes
+	// Second says that another holder had the first copies, so these may have been far from complete.
+	Second bool
 }
 
 // HasTrail tells whether h is that of copies which can be joined with others of their owner.
@@ -33,9 +39,9 @@ func (h History) WithoutTrails() History {
 
 // arrears says that the copies in a branch are behind those of a gap.
 type arrears struct {
-	branch  int
-	heard   uint64 // their own position
-	further Gap
+	branch       int
+	own, further Gap
+	unnamed      bool // they go, since the trail does not reach back to them
 }
 
 // alignCopies gives copies that are behind the gap of the furthest ones, and returns what they must lose for that.
@@ -49,21 +55,33 @@ func alignCopies(branches []Branch, covered func(Term) bool) (all []arrears) {
 			}
 
 			further, entries := furthestCopies(branches, own)
-			// Copies that are behind the floor go altogether. That must not cost a complete set for one that was being filled.
-			if (further.Trail == nil) || ((own.Heard < further.Trail.Floor) && (b.Entries > 2*entries)) {
+			if further.Trail == nil {
 				continue
 			}
 
-			all = append(all, arrears{i, own.Heard, further})
-			further.Due = own.Due
-			further.Mixed = false
-			further.Withheld = false
+			// A new holder's trail begins with its refill. That must not cost the complete copies, which only stay as far behind as they are.
+			unnamed := own.Heard < further.Trail.Floor
+			if unnamed && further.Trail.Second && (b.Entries > 2*entries) {
+				all = append(all, arrears{i, own, further, false})
+				continue
+			}
+
+			all = append(all, arrears{i, own, further, unnamed})
 			b.Gaps = slices.Clone(b.Gaps)
-			b.Gaps[at] = further
+			b.Gaps[at] = Gap{Holder: further.Holder, At: further.At, Due: own.Due, Copied: true,
+				Successor: further.Successor, Heard: further.Heard, Trail: further.Trail}
 		}
 	}
 
 	return all
+}
+
+// after returns a time that is clearly later than the owner's change with a stamp. Stamps are on the owner's clock, but
+// that has the pace of all others. The further copies may have taken over much later, if their holder stood still.
+func (a *arrears) after(stamp uint64) int64 {
+	sinceOwn := int64(stamp-a.own.Heard) / keylog.StampsPerMilli
+
+	return min(a.own.At+sinceOwn, a.further.At) + clearlyLater + 1
 }
 
 // furthestCopies returns the gap with a trail that is furthest ahead of another, and the entries of its branch.
@@ -91,16 +109,18 @@ func (f *Result) catchUp(b *Branch, a *arrears) {
 	f.Served = f.Served || (b.Linked && b.Live)
 	f.Rules.add(RuleBehind)
 
-	// Stamps are on the owner's clock. Only its end has a time here.
-	afterOwner := a.further.At + clearlyLater + 1
-	if a.heard < a.further.Trail.Floor {
-		f.keepOnly(b, max(afterOwner, b.timed()), true)
+	// As fading does, this spares edits too. A hot counter would else go on both sides, for one increment.
+	if a.unnamed {
+		f.keepOnly(b, max(a.after(a.further.Heard), b.timed()), false)
 		return
 	}
 
-	rewritten := b.written(max(afterOwner, b.timed()), true, nil)
+	written := map[uint32]int64{}
+	for _, c := range b.Changes.Keys {
+		written[c.Fingerprint] = c.Written
+	}
 	for _, change := range a.further.Trail.Keys {
-		if (change.Stamp > a.heard) && !rewritten[change.Fingerprint] {
+		if (change.Stamp > a.own.Heard) && (written[change.Fingerprint] < max(a.after(change.Stamp), b.timed())) {
 			f.remove(change.Fingerprint)
 		}
 	}
@@ -139,6 +159,7 @@ func (c *coder) trail(t **Trail) {
 	}
 
 	number(c, &coded.Floor)
+	c.flag(&coded.Second)
 	list(c, &coded.Keys, len(c.buf)/5, func(p *Posted) {
 		beyond := p.Stamp - coded.Floor
 		c.fingerprint(&p.Fingerprint)

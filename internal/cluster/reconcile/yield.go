@@ -133,11 +133,13 @@ func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 			only[fingerprint] = true
 		}
 	}
-	// An edit of a kept copy is listed as a write. But what it has built on may have been changed at the owner.
-	namesMissed := exact && !b.Missed.Keys.Coarse
+	// An edit of a kept copy is listed as a write, and stays even if it has missed one: a hot counter would else go on
+	// both sides. But it must not undo a delete.
+	deleted := deletedBy(g.Holder, branches)
 	for _, c := range b.Changes.Keys {
 		written := (c.Written >= g.At) || ((c.Written != 0) && !exact)
-		if c.Blind || (written && !(namesMissed && g.kept())) || sound(c.Fingerprint) {
+		undoesDelete := exact && g.kept() && deleted[c.Fingerprint]
+		if c.Blind || (written && !undoesDelete) || sound(c.Fingerprint) {
 			keep(c.Fingerprint)
 		}
 	}
@@ -164,6 +166,24 @@ func (f *Result) yieldCopies(b *Branch, g Gap, branches []Branch) {
 			f.Rules.add(RuleFlushedDB)
 		}
 	}
+}
+
+// deletedBy returns the keys whose last listed change in the branch of a holder has stored no value.
+func deletedBy(holder Term, branches []Branch) map[uint32]bool {
+	deleted := map[uint32]bool{}
+	for i := range branches {
+		if !branches[i].Covers(holder) {
+			continue
+		}
+
+		for _, c := range branches[i].Changes.Keys {
+			if c.At-c.Written > clearlyLater { // a delete leaves the time of the last write
+				deleted[c.Fingerprint] = true
+			}
+		}
+	}
+
+	return deleted
 }
 
 // missedBy tells which changes at their owner the copies of a gap may lack; exact says that there are no others.
