@@ -165,8 +165,8 @@ var handoverMutants = []mutant{
 	{
 		name:  "an agreement waits for a backlog of copies",
 		file:  "replica/insync.go",
-		right: "(acked > before) && (sent < goal)",
-		wrong: "false && (acked > before) && (sent < goal)",
+		right: "(confirmed > before) && (sent < goal)",
+		wrong: "false && (confirmed > before) && (sent < goal)",
 		pkg:   "replica",
 		test:  "TestAgreementWaitsForASlowTakerOfKeptCopies",
 	},

@@ -20,8 +20,8 @@ var mutants = []mutant{
 	{
 		name:    "a renewal runs although its key is in a file that is not back",
 		file:    "../storage/exec/lookups.go",
-		right:   "return !hasPassed(",
-		wrong:   "return false && !hasPassed(",
+		right:   "if hasPassed(",
+		wrong:   "if true || hasPassed(",
 		script:  "sessions-in-a-start-of-all",
 		finding: "lost",
 	},
@@ -211,8 +211,8 @@ var mutants = []mutant{
 	{
 		name:    "the final sync forgets the batch in flight",
 		file:    "replica/insync.go",
-		right:   "t.queue.from(t.queue.acked)",
-		wrong:   "t.queue.from(t.queue.taken)",
+		right:   "_ bool) {\n\t\tswitch {\n\t\tcase !exact.Has(r.Slot):",
+		wrong:   "taken bool) {\n\t\tswitch {\n\t\tcase taken || !exact.Has(r.Slot):",
 		script:  "handover-overtakes-copies",
 		finding: "old",
 	},
@@ -499,7 +499,7 @@ var mutants = []mutant{
 	{
 		name:  "nothing is compared after echoes were left out",
 		file:  "replica/echo.go",
-		right: "e.skipped.Add(c.slot)",
+		right: "e.skipped.Add(slot)",
 		wrong: "",
 		pkg:   "../testkit/clustertest",
 		test:  "TestValueThatItsGiverHasEvictedGetsAReplica",

@@ -357,8 +357,8 @@ var moveMutants = []mutant{
 	{
 		name:  "the last changes before a handover are not sent, and not named either",
 		file:  "replica/state.go",
-		right: "!t.slots[copyRefused].Has(slot))",
-		wrong: "!t.slots[copyInSync].Has(slot))",
+		right: "(c == copyInSync) }",
+		wrong: "false }",
 		pkg:   "replica",
 		test:  "TestAgreementNamesOnlyKeysThatCannotArriveInTime",
 	},
