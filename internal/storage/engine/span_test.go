@@ -177,7 +177,8 @@ func TestEveryKeyTurnsASpan(t *testing.T) {
 			}
 			args = append(args, arg)
 		}
-		if keyed && m.Name != "Announce" && m.Name != "SelectName" && m.Name != "SetReplica" { // all slots of a span are served
+		// These take no key of a command, or are for copies: all slots of a span are served.
+		if keyed && !slices.Contains([]string{"Announce", "SelectName", "SetReplica", "Repeat", "WaitsFor"}, m.Name) {
 			m.Func.Call(args)
 			if tx.Slot() != 5 {
 				t.Errorf("Txn.%s must begin with turn", m.Name)

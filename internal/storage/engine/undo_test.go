@@ -176,9 +176,9 @@ func TestCommitTellsAllThatPlainWritesTell(t *testing.T) {
 			if !slices.Equal(plain.gather(), logged.gather()) || !slices.Equal(plain.order, logged.order) {
 				t.Errorf("the entries differ, or operations %q are not %q", logged.order, plain.order)
 			}
-			// A log may report a key too many to feeds, and as outdated. Neither makes a value wrong.
+			// A log may report a key too many to followers, and as outdated. Neither makes a value wrong.
 			maps.DeleteFunc(logged.heard, func(what string, _ bool) bool {
-				return !plain.heard[what] && (strings.HasPrefix(what, "feed") || strings.HasPrefix(what, "outdated"))
+				return !plain.heard[what] && (strings.HasPrefix(what, "follower") || strings.HasPrefix(what, "outdated"))
 			})
 			if !maps.Equal(plain.heard, logged.heard) {
 				t.Errorf("heard %v, want %v", logged.heard, plain.heard)
@@ -214,7 +214,7 @@ func TestLogBeyondItsBoundTellsEverythingAndFails(t *testing.T) {
 	complete := u.Rollback()
 	tx.Unlock()
 	a.gather()
-	if complete || !a.heard["feed 1"] || !slices.Equal(a.order, []string{"new 1", "message 1"}) || a.e.undoBytes.Load() != 0 {
+	if complete || !a.heard["follower 1"] || !slices.Equal(a.order, []string{"new 1", "message 1"}) || a.e.undoBytes.Load() != 0 {
 		t.Errorf("complete: %v; heard %v, %q; %d bytes stay counted", complete, a.heard, a.order, a.e.undoBytes.Load())
 	}
 }
