@@ -369,7 +369,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 }
 
 // pullable are the slots whose entries this node would take: not those of which it has a
-// vanished owner's only copies, or its first without a trail. A node that has just been away cannot
+// vanished owner's first copies, unless a trail lets it join them with others. A node that has just been away cannot
 // know that: the owner may have handed the slot over before it went. For the same reason a member
 // that serves the slot exports it in any case. So does one with a warm file: copies give way to that.
 func (b *Barrier) pullable(asked *Set) []Range {
