@@ -15,11 +15,11 @@ import (
 const (
 	// listGranted is how many listed keys, with their copies, fit into RuntimeGrant.
 	listGranted = 1 << 17
-	// A key on its way is an engine.Change, and takes about encodedBytes in a report. Each slot
+	// A key on its way is a changes.Record, and takes about encodedBytes in a report. Each slot
 	// brings its history.
 	changeBytes  = 24
 	encodedBytes = 12
-	historyBytes = 500
+	historyBytes = 300
 	// restoredBytes is what a key takes while it is read from a warm file.
 	restoredBytes = encodedBytes*4/3 + encodedBytes + changeBytes + engine.ChangeBytes
 )
@@ -79,7 +79,7 @@ func (m *memory) bookToSave() (collect, giveBack func()) {
 }
 
 // listIsBurden tells whether a restart in place would evict entries to carry over a list that nobody waits for.
-// Listing goes on for a while after every return, in case that branches are still being merged. But such a
+// Listing goes on for a while after every return, in case that copies are still being merged. But such a
 // restart begins only when no member moves anything.
 func (m *memory) listIsBurden(listed int64) bool {
 	if !m.n.inPlace.busy.Load() || !m.n.Staying() || !m.n.barrier.Whole() {

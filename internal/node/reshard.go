@@ -33,8 +33,8 @@ func checkReshard(file string, wanted ring.Sharding, encodedNote []byte) error {
 			"or remove the file to start empty", mismatch)
 	}
 
-	report, err := reconcile.DecodePacked(note.Report)
-	inDoubt := func(p reconcile.Part) bool { return (p.Entries > 0) && ((len(p.Gaps) > 0) || (p.Unverified.Due != 0)) }
+	report, err := note.decodeReport()
+	inDoubt := func(c reconcile.Copy) bool { return (c.Entries > 0) && (reconcile.FadeOf(c.History, 0).Due != 0) }
 	if (err == nil) && report.Any(inDoubt) {
 		return fmt.Errorf("%s, and some of its keys may be out of date; start with the earlier placement and wait until `cluster status` "+
 			"shows none that fade or are withheld; or remove the file to start empty", mismatch)

@@ -29,13 +29,13 @@ const (
 
 // encode is json.Marshal, which would hold a report of many megabytes three times over.
 func (note warmNote) encode() ([]byte, error) {
-	report := note.Report
-	note.Report = nil
+	report := note.Copies
+	note.Copies = nil
 	b, err := json.Marshal(note)
 	if err != nil || report == nil {
 		return b, err
 	}
-	const before, after = `,"Report":"`, `"}`
+	const before, after = `,"Copies":"`, `"}`
 	b = slices.Grow(b[:len(b)-1], len(before)+base64.StdEncoding.EncodedLen(len(report))+len(after))
 	b = base64.StdEncoding.AppendEncode(append(b, before...), report)
 	return append(b, after...), nil

@@ -2,25 +2,89 @@ package handoff
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
+
+// stopped is a time in which this node did not run, and which no member has confirmed yet. Nearly always one does
+// within a moment, so the histories of the slots get the doubt only when they are needed.
+type stopped struct {
+	name  changes.Writer // of the doubt; its Since is the end of that time
+	node  uint64
+	since Stamp
+	slots Set // that have yet to get the doubt
+}
+
+func (s *stopped) doubt(hasEntries bool) changes.Doubt {
+	d := changes.Doubt{Cause: changes.Standstill, Of: s.node, Since: s.since}
+	if hasEntries {
+		d.Due = reconcile.DueOf(false, s.name.Since)
+	}
+	return d
+}
 
 // markStopped notes that this node did not run since a time. Others may have served its slots and
 // vanished; only a member that was there before can know. Until one has agreed, all fades.
 func (b *Barrier) markStopped(since int64) {
-	now := b.millis()
-	b.survivors = nil
-	for slot, old := range b.history {
-		if old != nil {
-			h := old.With(reconcile.Gap{Since: since, Node: nodeOf(b.self), At: now, Due: now + reconcile.FadeFor.Milliseconds()})
-			b.setHistory(uint16(slot), &h)
+	clock := b.slots.Stamps()
+	next := stopped{node: nodeOf(b.self), since: clock.StampOf(since), slots: b.served()}
+	next.name = changes.Writer{Process: ^b.self.Process(), Since: clock.TickToMilli(b.millis())}
+	if !b.unconfirmed.slots.Empty() {
+		next.since = min(next.since, b.unconfirmed.since)
+	}
+	for slot, h := range b.held {
+		if h.isParked() {
+			next.slots.Add(slot)
 		}
 	}
+
+	b.survivors = nil
+	b.unconfirmed = next
+	b.doubting()
+}
+
+// takeStandstill returns the time of markStopped if a slot has yet to get its doubt, which the caller then gives it.
+func (b *Barrier) takeStandstill(slot uint16) *stopped {
+	if !b.unconfirmed.slots.Has(slot) {
+		return nil
+	}
+
+	b.unconfirmed.slots.Remove(slot)
+	return &b.unconfirmed
+}
+
+// applyStandstill gives the served slots that doubt.
+func (b *Barrier) applyStandstill() {
+	if !b.unconfirmed.slots.Empty() {
+		b.closeConfirmed()
+		b.fold(new(b.unconfirmed.slots.And(b.served())))
+	}
+}
+
+// closeConfirmed ends the doubts about standstills that are confirmed.
+func (b *Barrier) closeConfirmed() {
+	if s := &b.unconfirmed; b.isConfirmed(s.node, b.slots.Stamps().MillisOf(s.since)) {
+		s.slots = Set{}
+	}
+
+	for slot := range b.doubted.All() {
+		b.clearDoubts(slot, func(d changes.Doubt) bool { return (d.Cause == changes.Standstill) && b.isCleared(d) })
+	}
+}
+
+// isConfirmed tells whether another node knows all that has happened since one stopped running.
+func (b *Barrier) isConfirmed(node uint64, since int64) bool {
+	if b.serveUnverified && b.roster.WithholdsAny() { // nodes that were both stopped would confirm each other
+		return false
+	}
+
+	confirms := func(e survivor) bool { return (e.node != node) && (e.since <= since) }
+	self := survivor{nodeOf(b.self), b.thereSince(b.started, b.roster)}
+	return confirms(self) || slices.ContainsFunc(b.survivors, confirms)
 }
 
 // thereSince tells since when a node knows all that has happened in its cluster. A restart that no member
@@ -40,24 +104,6 @@ func (b *Barrier) confirmBy(p Peer, since int64) {
 	b.survivors = append(slices.Clone(b.survivors[:min(len(b.survivors), 1)]), survivor{nodeOf(p), since})
 	slices.SortFunc(b.survivors, func(x, y survivor) int { return cmp.Compare(x.since, y.since) })
 	b.closeConfirmed()
-}
-
-// closeConfirmed ends the fading of slots whose stops are confirmed.
-func (b *Barrier) closeConfirmed() {
-	for _, slot := range slices.Collect(maps.Keys(b.fading)) {
-		if h := b.history[slot].Without(b.isConfirmed); len(h.Gaps) < len(b.history[slot].Gaps) {
-			b.setHistory(slot, &h)
-		}
-	}
-}
-
-func (b *Barrier) isConfirmed(g reconcile.Gap) bool {
-	if b.serveUnverified && b.roster.WithholdsAny() { // nodes that were both stopped would confirm each other
-		return false
-	}
-	confirms := func(e survivor) bool { return e.node != g.Node && e.since <= g.Since }
-	self := survivor{nodeOf(b.self), b.thereSince(b.started, b.roster)}
-	return g.Since != 0 && (confirms(self) || slices.ContainsFunc(b.survivors, confirms))
 }
 
 // survivor is a node that has been there since a time.
@@ -124,7 +170,7 @@ func (b *Barrier) losesDoubtedSlots() bool {
 		return false
 	}
 
-	for slot := range uint16(len(b.history)) {
+	for slot := range uint16(len(b.cur.Owner)) {
 		if _, owned := b.cur.owner(slot); owned && b.slots.Serving(slot) && !b.owns(slot) {
 			return true
 		}

@@ -7,7 +7,18 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
+
+// withholdFor has the entries of slot 0 wait for a process that has vanished.
+func withholdFor(b *Barrier, process uint64) {
+	now := b.stamp()
+	doubt := changes.Doubt{Hides: true, Cause: changes.Vanished, Due: reconcile.DueOf(true, now)}
+
+	h := b.copies.History(0).Clone()
+	h.Suspect(changes.Writer{Process: process, Since: now}, now, doubt)
+	b.setServedHistory(0, h)
+}
 
 // TestMemberThatNeverGotItsSlotWasAwaitedForEver: node 1 is cut off before it can ask.
 func TestMemberThatNeverGotItsSlotWasAwaitedForEver(t *testing.T) {
@@ -15,26 +26,8 @@ func TestMemberThatNeverGotItsSlotWasAwaitedForEver(t *testing.T) {
 	*w.clock += settleAfter.Milliseconds()
 	b.Tick()
 	b.Adopt(targets([]int{0}, []int{0}))
-	if stop := b.Save(Parting{Quiet: true}).Roster.Last; len(stop.Members) > 0 {
-		t.Errorf("%+v", stop)
-	}
-}
-
-// TestStopRightAfterASplitPassedForQuiet: what node 1 has opened meanwhile is not later than the file.
-func TestStopRightAfterASplitPassedForQuiet(t *testing.T) {
-	for _, settled := range []bool{false, true} {
-		w, b, _ := giver()
-		b.Adopt(targets([]int{0, 2}, []int{0}))
-		b.Tick()
-		b.Adopt(targets([]int{0, 1, 2}, []int{0}))
-		if settled {
-			*w.clock += settleAfter.Milliseconds()
-		}
-		r := b.Save(Parting{Quiet: true}).Roster
-		reached := func(node int) bool { return slices.Contains(r.Reached, Peer{nodeID(node), 1}.Process()) }
-		if r.Last.Quiet != settled || reached(1) || reached(2) == settled {
-			t.Errorf("settled %v: %+v", settled, r)
-		}
+	if r, _ := b.Save(Parting{Quiet: true}); len(r.Roster.Last.Members) > 0 {
+		t.Errorf("the file waits for the members of %+v", r.Roster.Last)
 	}
 }
 
@@ -43,9 +36,9 @@ func TestFreezeMadeTheLogForgetWritesInAWithheldSlot(t *testing.T) {
 	w := newWorld(1, 1)
 	w.adopt(0, targets([]int{0}, []int{0}))
 	b := w.barriers[0]
+	*w.clock += time.Second.Milliseconds()
 	stopped := b.millis()
-	h := b.history[0].With(reconcile.Gap{Holder: reconcile.Final(9), At: stopped, Due: stopped + reconcile.FadeFor.Milliseconds(), Withheld: true})
-	b.setHistory(0, &h)
+	withholdFor(b, 9)
 	*w.clock += time.Minute.Milliseconds()
 	b.Recheck(30 * time.Second)
 	if _, since := b.Tick(); since != stopped {
@@ -57,21 +50,25 @@ func TestFreezeMadeTheLogForgetWritesInAWithheldSlot(t *testing.T) {
 func TestFileLackedTheSlotsThatASilentMemberHeldUp(t *testing.T) {
 	b := newWorld(3, 1).barriers[0]
 	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
-	final := func(p reconcile.Part) bool { return p.Covers(reconcile.Final(b.self.Process())) }
-	if r := b.Save(Parting{}); r.Len() != 1 || !r.Any(final) {
-		t.Errorf("%d parts, final: %t", r.Len(), r.Any(final))
+
+	r, _ := b.Save(Parting{})
+	final := func(c reconcile.Copy) bool {
+		return c.Has(reconcile.Served) && c.History.HasFollowed(changes.Writer{Process: b.self.Process(), Since: 1})
+	}
+	if (len(r.Copies) != 1) || !r.Any(final) {
+		t.Errorf("the file has %d copies, and one that this process has served: %t", len(r.Copies), r.Any(final))
 	}
 }
 
-// TestMemberThatWasJustTakenForDeadOrderedAFile: it may only be cut off, and have written before this stop.
-func TestMemberThatWasJustTakenForDeadOrderedAFile(t *testing.T) {
+// It may only be cut off, and serve on.
+func TestFileWaitsForAMemberThatWasJustTakenForDead(t *testing.T) {
 	_, b, _ := giver()
 	b.Release(askOf(5))
 	b.Adopt(targets([]int{0, 2}, []int{2}))
-	r := b.Save(Parting{Quiet: true}).Roster
-	cutOff := Peer{nodeID(1), 1}.Process()
-	if !slices.Contains(r.Last.Members, cutOff) || !slices.Equal(r.Ending().Members, []uint64{Peer{nodeID(2), 1}.Process()}) {
-		t.Errorf("%+v", r)
+
+	r, _ := b.Save(Parting{Quiet: true})
+	if !slices.Contains(r.Roster.Last.Members, peerOf(1).Process()) {
+		t.Errorf("node 1 is not among the members of %+v", r.Roster.Last)
 	}
 }
 
@@ -80,18 +77,20 @@ func TestSlotsFadedAfterAFreezeThoughAllFilesWereBack(t *testing.T) {
 	w := newWorld(3, 1)
 	b := w.barriers[0]
 	b.Adopt(targets([]int{0}, []int{0}))
+	w.write(0, 0, false)
 	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
 	*w.clock += time.Minute.Milliseconds()
 	b.Recheck(30 * time.Second)
+	b.Tick()
 	for node := 1; node <= 2; node++ {
 		if b.Counts().Fading != 1 {
 			t.Fatalf("nothing fades before node %d is back", node)
 		}
 		last := reconcile.Stop{Process: Peer{nodeID(node), 1}.Process(), Members: []uint64{b.self.Process()}, Back: b.millis()}
-		b.noteInventory(Peer{nodeID(node), 2}, &Answer{Inventory: &reconcile.Inventory{Started: 1, Roster: &reconcile.Roster{Last: last}}})
+		b.noteReport(Peer{nodeID(node), 2}, &Answer{Report: &reconcile.Report{Started: 1, Roster: &reconcile.Roster{Last: last}}})
 	}
 	if b.Counts().Fading != 0 {
-		t.Errorf("%+v", b.history[0])
+		t.Errorf("the slot still fades, by %+v", b.copies.History(0).Doubts())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
 // delayAnswers holds back the answers that a node gets.
@@ -165,8 +166,8 @@ func TestStarvedNodeTookAllSlotsBackAtOnce(t *testing.T) {
 		}
 
 		answer, _ := standIn.Release(requestOf(self, a))
-		if answer.Agreed && len(answer.Inventory.Parts) > stepSlots {
-			t.Fatalf("%d slots were given up at once", len(answer.Inventory.Parts))
+		if answer.Agreed && len(answer.Report.Copies) > stepSlots {
+			t.Fatalf("%d slots were given up at once", len(answer.Report.Copies))
 		}
 		asks = append(asks, woken.Answered(a, answer)...)
 	}
@@ -178,7 +179,7 @@ func TestStarvedNodeTookAllSlotsBackAtOnce(t *testing.T) {
 	}
 }
 
-func TestStandInThatDiedBetweenStepsLeftNoGap(t *testing.T) {
+func TestStandInThatDiedBetweenStepsLeftNoDoubt(t *testing.T) {
 	now := func() time.Time { return time.Unix(1000, 0) }
 
 	const slots = 3 * stepSlots
@@ -198,8 +199,9 @@ func TestStandInThatDiedBetweenStepsLeftNoGap(t *testing.T) {
 	}
 
 	woken.Adopt(alone)
-	if gaps := woken.history[slots-1].Gaps; len(gaps) != 1 || gaps[0].Holder.Process != standIn.Process() {
-		t.Errorf("the last slot has the gaps %+v", gaps)
+	doubts := woken.copies.History(slots - 1).Doubts()
+	if (len(doubts) != 1) || (doubts[0].Cause != changes.Vanished) || (doubts[0].At.Writer.Process != standIn.Process()) {
+		t.Errorf("the last slot has the doubts %+v, want one that awaits the stand-in", doubts)
 	}
 }
 
@@ -297,16 +299,13 @@ func TestRemindersPauseOnlyWhileTheOwnerKnowsAndAsks(t *testing.T) {
 }
 
 // A void answer would leave its entries exported to a node that never fetches them.
-func TestNewTargetsWaitForSlotsThatAWellMemberIsGivingUp(t *testing.T) {
+func TestNewTargetsWaitALittleForSlotsThatAMemberIsGivingUp(t *testing.T) {
 	for _, tc := range []struct {
-		name           string
-		takes, wellFor time.Duration
-		waits          time.Duration
+		name         string
+		takes, waits time.Duration
 	}{
-		{"the answer is slow", 1500 * time.Millisecond, time.Hour, 1500 * time.Millisecond},
-		{"the member is suspected", time.Hour, 0, adoptWait},
-		{"it is suspected meanwhile", time.Hour, 2 * time.Second, 2 * time.Second},
-		{"it never answers", time.Hour, time.Hour, lastAskWait},
+		{"the answer is slow", adoptWait / 2, adoptWait / 2},
+		{"it never answers", time.Hour, adoptWait},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGroup(t, 3)
@@ -324,7 +323,7 @@ func TestNewTargetsWaitForSlotsThatAWellMemberIsGivingUp(t *testing.T) {
 			<-asked
 
 			began := time.Now()
-			resume := g.runners[1].QuiesceFor(func(Peer) bool { return time.Since(began) < tc.wellFor })
+			resume := g.runners[1].Quiesce()
 			defer resume()
 
 			if waited := time.Since(began); (waited - tc.waits).Abs() > timing.Tick {

@@ -9,7 +9,7 @@ import (
 
 // After a stop of all nodes, the first one to start serves every slot. Most keys are still in the files of the others,
 // and its own are withheld. So for a while a miss does not show that a key is absent, and this file says for how long:
-// until the members of that stop are back and their branches are merged, or until a limit has passed.
+// until the members of that stop are back and their copies are merged, or until a limit has passed.
 //
 // The limit counts from when the first node began to serve. Agreements carry that as an age, so no clocks need agree.
 // It is handed on for as long as any node runs, which is why a restart in a running cluster finds it long over.
@@ -44,6 +44,14 @@ func (r *Runner) WatchStart(limit time.Duration, tell func(*Start)) {
 }
 
 func (w *startWatch) awaiting() bool { return w.told != nil && w.told.Awaiting }
+
+// sinceIfAwaiting returns when the first node began to serve, or 0 unless files are awaited.
+func (w *startWatch) sinceIfAwaiting() int64 {
+	if w.awaiting() {
+		return w.since
+	}
+	return 0
+}
 
 // upFor is Answer.Up.
 func (b *Barrier) upFor() time.Duration {
@@ -147,7 +155,7 @@ func (b *Barrier) stopsOfAll() (stops []reconcile.Stop) {
 
 // hasHeardAllOut tells whether the files of all present members are merged, and served as far as they will be.
 func (b *Barrier) hasHeardAllOut() bool {
-	return b.hasAllBranches() && len(b.pending) == 0 && !b.unrevealed
+	return b.hasAllCopies() && len(b.pending) == 0 && !b.unrevealed
 }
 
 // missesMemberOf tells whether a node that was running at a stop has yet to return.

@@ -28,7 +28,7 @@ func BenchmarkHandover(b *testing.B) {
 		answer.Write(&w)
 		answer, _ = answerIn(w.Buf)
 		nodes[to].Answered(ask, answer)
-		nodes[1-to].Taken(nodes[to].self, ask.Ranges, nil)
+		nodes[1-to].Taken(Export{nodes[to].self, ask.ID}, ask.Ranges, nil)
 	}
 }
 
@@ -43,7 +43,7 @@ func BenchmarkTakeover(b *testing.B) {
 		node.Adopt(before)
 		node.Release(Request{From: before.Members[1], Ask: 1, Ranges: []Range{{First: 0, Last: slots - 1}}, Last: true})
 		for slot := range uint16(slots) {
-			node.AcceptCopies(before.Members[1], slot, false)
+			node.Follow(before.Members[1], slot, historyOf(before.Members[1], node.stamp()), false)
 		}
 		b.StartTimer()
 		node.Adopt(after)

@@ -77,7 +77,7 @@ func expectOnlyTheSoundValue(t *testing.T, w *world) {
 	if node, slot, old := w.stale(); old {
 		t.Errorf("node %d serves an old value of slot %d", node, slot)
 	}
-	if c := w.slots[0].cells[1]; c.value != w.latest[1] || c.written < c.withheld {
+	if c := w.slots[0].cells[1]; c.value != w.latest[1] || c.set < c.withheld {
 		t.Errorf("the sound value is not served: %+v", c)
 	}
 	for node, b := range w.barriers {

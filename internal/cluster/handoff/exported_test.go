@@ -1,12 +1,16 @@
 package handoff
 
 import (
-	"fmt"
-	"strings"
+	"reflect"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 var slot0 = []Range{{First: 0, Last: 0}}
+
+// peerOf returns the first process of a node.
+func peerOf(node int) Peer { return Peer{nodeID(node), 1} }
 
 // giver is node 0 with content in slot 0, which it serves; its targets then name
 // node 1 the owner.
@@ -15,77 +19,123 @@ func giver() (*world, *Barrier, *cell) {
 	w.adopt(0, targets([]int{0}, []int{0}))
 	w.write(0, 0, false)
 	w.adopt(0, targets([]int{0, 1}, []int{1}))
+
 	return w, w.barriers[0], w.slots[0].cell(0)
 }
 
 func askOf(ask uint64) Request {
-	return Request{From: Peer{nodeID(1), 1}, Ranges: slot0, Last: true, Ask: ask, Pull: slot0}
+	return Request{From: peerOf(1), Ranges: slot0, Last: true, Ask: ask, Gained: slot0, NoCopies: true}
 }
 
-// TestCedes: a branch is kept for the asker, by its Ask, and later agreements tell of it again.
-func TestCedes(t *testing.T) {
+// expectState also holds the records of the barrier to their rules.
+func expectState(t *testing.T, b *Barrier, when string, state State, entries int64) {
+	t.Helper()
+
+	if (b.state(0) != state) || (b.slots.Keys(0) != entries) {
+		t.Errorf("%s: the slot is %v with %d entries, want %v with %d", when, b.state(0), b.slots.Keys(0), state, entries)
+	}
+	if err := b.Check(); err != nil {
+		t.Errorf("%s: %v", when, err)
+	}
+}
+
+func TestEachAgreementReportsTheCopyAndExportsIt(t *testing.T) {
 	_, b, c := giver()
+
 	q := askOf(5)
 	q.Last = false
-	if v, _ := b.Release(q); !v.Ready || c.to.Ask != 0 {
-		t.Fatalf("%+v", v)
+	if answer, _ := b.Release(q); !answer.Ready || (c.to != Export{}) {
+		t.Fatalf("before the last Ask the answer is %+v, and the export %+v", answer, c.to)
 	}
+
 	for _, ask := range []uint64{5, 6} { // the answer to the first was lost
-		v, _ := b.Release(askOf(ask))
-		if !v.Agreed || fmt.Sprint(v.Exports) != "[{5 [{0 0}]}]" || len(v.Inventory.Parts[0].Changes.Keys) != 1 {
-			t.Fatalf("%+v", v)
+		answer, _ := b.Release(askOf(ask))
+		if !reflect.DeepEqual(answer.Exports, []ExportedSlots{{ask, slot0}}) || (c.to != Export{q.From, ask}) {
+			t.Fatalf("Ask %d is told of the exports %+v, and there is %+v", ask, answer.Exports, c.to)
+		}
+		if got := answer.Report.Copies[0]; (got.History.Len() != 1) || (got.Entries != 1) || !got.Has(reconcile.Live) {
+			t.Errorf("Ask %d is told of the copy %+v", ask, got)
 		}
 	}
-	if c.to != (Export{q.From, 5}) || c.value != 1 {
-		t.Fatalf("%+v", *c)
-	}
+	expectState(t, b, "after the agreements", Held, 1)
 }
 
-// TestChangesOutliveTheExport: once another process may have served the slot, the entries are
-// exported to nobody, but whoever asks still learns what was changed.
-func TestChangesOutliveTheExport(t *testing.T) {
+// The first asker may have served the slot.
+func TestASecondAskerLearnsTheChangesOfACopyThatIsNoLongerLive(t *testing.T) {
 	_, b, _ := giver()
 	b.Release(askOf(5))
-	other := askOf(1)
-	other.From.Boot = 2
-	for _, q := range []Request{other, askOf(6)} {
-		if v, _ := b.Release(q); len(v.Exports) > 0 || len(v.Inventory.Parts[0].Changes.Keys) != 1 {
-			t.Fatalf("%+v", v)
+
+	restarted := askOf(1)
+	restarted.From.Boot = 2
+	for _, q := range []Request{restarted, askOf(6)} {
+		answer, _ := b.Release(q)
+		if got := answer.Report.Copies[0]; (got.History.Len() != 1) || got.Has(reconcile.Live) || !got.Has(reconcile.Passed) {
+			t.Errorf("boot %d is told of the copy %+v", q.From.Boot, got)
 		}
 	}
 }
 
-// TestExportEnds: exported entries are dropped as soon as nobody will take them, and no sooner.
-func TestExportEnds(t *testing.T) {
-	for name, event := range map[string]func(w *world, b *Barrier){
-		"the taker has restarted": func(_ *world, b *Barrier) { b.Adopt(targetsWith([]uint64{1, 2}, []int{0, 1}, []int{1})) },
-		"the taker is gone":       func(_ *world, b *Barrier) { b.Adopt(targets([]int{0, 2}, []int{2})) },
-		"it is alone":             func(_ *world, b *Barrier) { b.Adopt(targets([]int{0}, []int{0})) },
-		"it is taken":             func(_ *world, b *Barrier) { b.Taken(Peer{nodeID(1), 1}, slot0, nil) },
-		"time is over": func(w *world, b *Barrier) {
-			*w.clock += KeepFor.Milliseconds()
+func TestAnExportedCopyStaysForAsLongAsSomebodyMayNeedIt(t *testing.T) {
+	adopts := func(next *Targets) func(*world, *Barrier) {
+		return func(_ *world, b *Barrier) { b.Adopt(next) }
+	}
+	takenBy := func(by Export) func(*world, *Barrier) {
+		return func(_ *world, b *Barrier) { b.Taken(by, slot0, nil) }
+	}
+	waits := func(millis int64) func(*world, *Barrier) {
+		return func(w *world, b *Barrier) {
+			*w.clock += millis
 			b.Tick()
-		},
-		"it retires":              func(_ *world, b *Barrier) { b.Retire() },
-		"kept: the slot moves on": func(_ *world, b *Barrier) { b.Adopt(targets([]int{0, 1, 2}, []int{2})) },
-		"kept: nothing happened": func(_ *world, b *Barrier) {
-			b.Tick()
-			b.Taken(Peer{nodeID(1), 2}, slot0, nil)
-		},
+		}
+	}
+
+	for _, tc := range []struct {
+		name     string
+		event    func(*world, *Barrier)
+		state    State
+		entries  int64
+		exported bool
+	}{
+		{"it is taken", takenBy(Export{peerOf(1), 5}), Empty, 0, false},
+		{"it is taken by a later Ask", takenBy(Export{peerOf(1), 6}), Empty, 0, false},
+		{"an earlier import is done", takenBy(Export{peerOf(1), 4}), Held, 1, true},
+		{"another process is done", takenBy(Export{Peer{nodeID(1), 2}, 5}), Held, 1, true},
+		{"time is nearly over", waits(KeepFor.Milliseconds() - 1), Held, 1, true},
+		{"time is over", waits(KeepFor.Milliseconds()), Empty, 0, false},
+		{"the node retires", func(_ *world, b *Barrier) { b.Retire() }, Empty, 0, false},
+		{"the slot moves on", adopts(targets([]int{0, 1, 2}, []int{2})), Held, 1, true},
+		{"the taker has restarted", adopts(targetsWith([]uint64{1, 2}, []int{0, 1}, []int{1})), Held, 1, false},
+		{"the taker is gone", adopts(targets([]int{0, 2}, []int{2})), Held, 1, false},
+		{"the node is alone, and lacks the taker's changes", adopts(targets([]int{0}, []int{0})), Served, 0, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			w, b, c := giver()
-			b.Release(askOf(5))
-			event(w, b)
-			if c.value == 1 != strings.HasPrefix(name, "kept") {
-				t.Fatalf("%+v", *c)
-			}
-		})
+		w, b, c := giver()
+		q := askOf(5)
+		q.Stamp = b.tick()
+		b.Release(q)
+		tc.event(w, b)
+
+		expectState(t, b, tc.name, tc.state, tc.entries)
+		if exported := c.to != (Export{}); exported != tc.exported {
+			t.Errorf("%s: the slot is exported: %v", tc.name, exported)
+		}
 	}
 }
 
-// TestSlotMovesOnBeforeItsKeys: however a slot travels while nobody fetches anything, its
-// last owner gets the key, unless somebody on the way has deleted it.
+func TestACopyWhoseTakerIsGoneWaitsForTheNextOwnerButNotForEver(t *testing.T) {
+	w, b, _ := giver()
+	b.Release(askOf(5))
+	b.Adopt(targets([]int{0, 2}, []int{2}))
+
+	if asks := b.Reminders(); (len(asks) != 1) || (asks[0].To != nodeID(2)) {
+		t.Errorf("the reminders are %+v, want one to the next owner", asks)
+	}
+
+	*w.clock += KeepFor.Milliseconds()
+	b.Tick()
+	expectState(t, b, "when nobody has asked", Empty, 0)
+}
+
+// However a slot travels while nobody fetches anything, its last owner gets the key, unless somebody on the way has deleted it.
 func TestSlotMovesOnBeforeItsKeys(t *testing.T) {
 	for _, path := range [][]int{{1, 2}, {1, 0}, {1, 2, 0}, {1, 0, 1}, {1, 0, 2}} {
 		for deleter := -1; deleter < len(path); deleter++ {
@@ -96,23 +146,12 @@ func TestSlotMovesOnBeforeItsKeys(t *testing.T) {
 					w.write(owner, 0, true)
 				}
 			}
-			last := path[len(path)-1]
 			w.fetchAll()
-			if w.slots[last].cells[0].value != w.latest[0] || len(w.barriers[last].fading) > 0 {
-				t.Errorf("path %v, deleted at step %d: %+v", path, deleter, w.slots[last].cells[0])
+
+			last := path[len(path)-1]
+			if (w.slots[last].cells[0].value != w.latest[0]) || (len(w.barriers[last].fading) > 0) {
+				t.Errorf("path %v, deleted at step %d: the last owner has %+v", path, deleter, w.slots[last].cells[0])
 			}
-		}
-	}
-}
-
-func TestWordOfAnEarlierImportEndsNoLaterExport(t *testing.T) {
-	_, b, _ := giver()
-	request := askOf(5)
-	b.Release(request)
-
-	for ask, want := range map[uint64]int{request.Ask - 1: 0, request.Ask: 1, request.Ask + 1: 1} {
-		if meant := withoutLaterExports(b, Export{request.From, ask}, slot0); len(meant) != want {
-			t.Errorf("a taker that is done with Ask %d ends %d exports to Ask %d, want %d", ask, len(meant), request.Ask, want)
 		}
 	}
 }

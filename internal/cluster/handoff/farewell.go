@@ -122,7 +122,7 @@ func (b *Barrier) noteGrant(asker Peer, slots []Range) {
 	known.granted.AddRanges(slots...)
 }
 
-// noteOpened follows the opening of slots here. Their branches continue those of the earlier holders, or name their gap.
+// noteOpened follows the opening of slots here. Their histories have the changes of the earlier holders, or await them.
 func (b *Barrier) noteOpened(slots *Set) {
 	b.noteServing()
 	b.everServed = b.everServed.Or(*slots)
@@ -134,8 +134,8 @@ func (b *Barrier) noteOpened(slots *Set) {
 	}
 }
 
-// Farewells returns what goes into the warm file beside the inventory that Save has returned.
-func (b *Barrier) Farewells(saved *reconcile.Inventory, how Parting) []Farewell {
+// Farewells returns what goes into the warm file beside the report that Save has returned.
+func (b *Barrier) Farewells(saved *reconcile.Report, how Parting) []Farewell {
 	// A node that may have missed its own removal knows nothing of who has had its slots.
 	informed := !how.StoodStill && !b.rechecking
 

@@ -1,9 +1,9 @@
 package handoff
 
 import (
-	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -68,32 +68,17 @@ func (f flushHold) holds(b *Barrier) bool {
 	return served
 }
 
-// overtake applies the flush to the branches that arrive in spite of it, unless their holder
-// has been flushed too.
-func (f flushHold) overtake(b *Barrier, parts []reported) {
-	missed := func(p *reported, here time.Time, there int64) bool {
-		return b.recent(here) && here.UnixMilli() >= b.metAt(p) && here.UnixMilli()-there > FlushWithin.Milliseconds()
-	}
-	if !b.recent(f.all) && len(f.dbs) == 0 {
-		return
-	}
-	for i := range parts {
-		p := &parts[i]
-		// Copies have no log, so their owner may have had the flush, and the writes since would go for nothing.
-		mereCopies := !p.Live && p.HasCopies() && p.Changes.Len() == 0
-		if p.from.Ask == 0 || mereCopies || !b.gained.Has(p.Slot) {
-			continue
-		}
-		if missed(p, f.all, p.Changes.Flushed) {
-			p.Overtaken, p.Changes.Flushed = f.all.UnixMilli(), f.all.UnixMilli()
-			p.Handovers = nil
-		}
-		for db, at := range f.dbs {
-			if missed(p, at, p.Changes.FlushOf(db)) {
-				flush := engine.DBFlush{DB: db, At: at.UnixMilli()}
-				p.OvertakenIn = append(slices.Clip(p.OvertakenIn), flush)
-				p.Changes.FlushedDBs = engine.JoinDBFlushes(p.Changes.FlushedDBs, []engine.DBFlush{flush})
-			}
+// recentFlushes returns those that have yet to reach the other nodes.
+func (b *Barrier) recentFlushes() (flushes []changes.Removal) {
+	note := func(scope changes.Scope, at time.Time) {
+		if b.recent(at) {
+			flushes = append(flushes, changes.Removal{Scope: scope, Stamp: b.slots.Stamps().StampOf(at.UnixMilli())})
 		}
 	}
+
+	note(changes.Everything, b.flushed.all)
+	for db, at := range b.flushed.dbs {
+		note(engine.Prefix{DB: db}.Scope(), at)
+	}
+	return flushes
 }

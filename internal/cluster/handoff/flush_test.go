@@ -18,7 +18,7 @@ func TestFlushMissedASlotWhoseGiverHadStoppedServing(t *testing.T) {
 			}
 			w.adopt(0, targets(both, []int{1}))
 			w.adopt(1, targets(both, []int{1}))
-			for _, given := w.barriers[0].exported[0]; !given; _, given = w.barriers[0].exported[0] {
+			for !w.barriers[0].held[0].isGiving() {
 				next := w.net[0]
 				w.net = w.net[1:]
 				w.deliver(next)
@@ -35,5 +35,24 @@ func TestFlushMissedASlotWhoseGiverHadStoppedServing(t *testing.T) {
 				t.Errorf("the taker serves: %v, with version %d", w.slots[1].on[0], w.slots[1].cells[0].value)
 			}
 		})
+	}
+}
+
+func TestAFlushedNodeLetsTheGiverServeOnUntilItHasHadTheFlushToo(t *testing.T) {
+	both := []int{0, 1}
+	w := newWorld(2, 1)
+	*w.clock += 60_000
+	settle(w, targets(both, []int{0}))
+
+	w.barriers[1].Flushed()
+	settle(w, targets(both, []int{1}))
+	if !w.slots[0].on[0] {
+		t.Fatal("the slot has moved right after the flush")
+	}
+
+	*w.clock += FlushWithin.Milliseconds()
+	settle(w, targets(both, []int{1}))
+	if !w.slots[1].on[0] {
+		t.Error("the slot has not moved when the flush is everywhere")
 	}
 }

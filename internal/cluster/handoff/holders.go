@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
 const (
@@ -18,10 +18,10 @@ const (
 // holders remembers who holds each slot, as far as this node's agreements tell. When a holder
 // vanishes, its changes go with it, and the next owner has to know.
 type holders struct {
-	of      []reconcile.Term
+	of      []changes.Writer
 	alive   map[uint64]bool // the processes of the targets
 	adopted time.Time       // when they came; zero once they have settled
-	lost    map[uint16]reconcile.Term
+	lost    map[uint16]changes.Writer
 	lostAt  time.Time
 	// presumed says that the owners of the targets have been taken to hold their slots.
 	presumed bool
@@ -44,7 +44,7 @@ func (h *holders) suspectedLately(now time.Time) bool {
 
 func (h *holders) adopt(t *Targets, now time.Time) {
 	if h.of == nil {
-		h.of = make([]reconcile.Term, len(t.Owner))
+		h.of = make([]changes.Writer, len(t.Owner))
 	}
 	h.alive, h.adopted = make(map[uint64]bool, len(t.Members)), now
 	h.presumed = false
@@ -53,19 +53,19 @@ func (h *holders) adopt(t *Targets, now time.Time) {
 	}
 }
 
-// replace notes that the owner by t, as process p, may hold a slot from an Ask on. It returns
+// replace notes that the owner by t, as process p, may hold a slot from a stamp on. It returns
 // the holder that has vanished before, if there is one.
-func (h *holders) replace(slot uint16, p Peer, ask uint64, t *Targets, now time.Time) (reconcile.Term, bool) {
-	old, next := h.of[slot], reconcile.Term{Process: p.Process(), Ask: ask}
+func (h *holders) replace(slot uint16, p Peer, asked Stamp, t *Targets, now time.Time) (changes.Writer, bool) {
+	old, next := h.of[slot], changes.Writer{Process: p.Process(), Since: asked}
 	known, _ := t.ownerPeer(slot) // still the process before p, if the restart is news to come
 	gone := func(process uint64) bool {
 		return process != 0 && process != next.Process && (!h.alive[process] || process == known.Process())
 	}
 	if old.Process == next.Process {
-		next.Ask = max(ask, old.Ask)
+		next.Since = old.Since
 	} else if gone(old.Process) {
 		if h.lost == nil {
-			h.lost = map[uint16]reconcile.Term{}
+			h.lost = map[uint16]changes.Writer{}
 		}
 		h.lost[slot], h.lostAt = old, now
 	}
@@ -73,18 +73,10 @@ func (h *holders) replace(slot uint16, p Peer, ask uint64, t *Targets, now time.
 	return h.lost[slot], gone(h.lost[slot].Process)
 }
 
-// termOf is the term in which a process that has vanished held a slot.
-func (h *holders) termOf(slot uint16, p Peer) reconcile.Term {
-	if t := h.lost[slot]; t.Process == p.Process() {
-		return t
-	}
-	return reconcile.Term{Process: p.Process()}
-}
-
-// names tells whether a slot's takeover from a process may not be on record in any branch yet.
+// names tells whether a slot's takeover from a process may not be on record in any History yet.
 // sure says that the latest targets have had the time for all their takeovers.
 func (h *holders) names(process uint64, served func(slot uint16) bool, sure bool) bool {
-	if slices.ContainsFunc(h.of, func(t reconcile.Term) bool { return t.Process == process }) {
+	if slices.ContainsFunc(h.of, func(t changes.Writer) bool { return t.Process == process }) {
 		return true
 	}
 	for slot, t := range h.lost {
@@ -101,7 +93,7 @@ func (h *holders) settled() bool { return h.adopted.IsZero() }
 // tick forgets old losses, and members that were promised a slot and never got it. A slot that is still
 // served here has not reached its owner, and neither has one that self still waits for. Any other may not
 // have while a member is suspected: no takeover ends without the agreement of a node that is cut off.
-func (h *holders) tick(t *Targets, self Peer, now time.Time, served func(slot uint16) bool) {
+func (h *holders) tick(t *Targets, self Peer, now time.Time, slots Slots) {
 	if now.Sub(h.lostAt) > lostFor {
 		h.lost = nil
 	}
@@ -113,10 +105,11 @@ func (h *holders) tick(t *Targets, self Peer, now time.Time, served func(slot ui
 		return
 	}
 	h.presumed = true
+	since := slots.Stamps().StampOf(now.Add(-settleAfter).UnixMilli())
 	for slot, old := range h.of {
 		owner, ok := t.ownerPeer(uint16(slot))
-		if ok && owner != self && h.alive[old.Process] && old.Process != owner.Process() && !served(uint16(slot)) {
-			h.of[slot] = reconcile.Term{Process: owner.Process()}
+		if ok && owner != self && h.alive[old.Process] && old.Process != owner.Process() && !slots.Serving(uint16(slot)) {
+			h.of[slot] = changes.Writer{Process: owner.Process(), Since: since}
 		}
 	}
 }

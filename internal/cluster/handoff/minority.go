@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 //
 // Nothing here decides what is served or merged. It only tells the node, which refuses some commands meanwhile.
 
-// blindFor is for how long a branch that was opened without the entries of a vanished holder stays blind at its next owners.
+// blindFor is for how long a copy that was opened without the entries of a vanished holder stays blind at its next owners.
 const blindFor = time.Hour
 
 // Blindness says which slots are blind. Any goroutine may read it. The zero value has none.
@@ -68,38 +67,35 @@ func (r *Runner) WatchMinority(blind *Blindness, lacksMajority func() bool) {
 // look precedes the merges of some slots.
 func (w *minorityWatch) look() { w.inMinority = (w.blind != nil) && w.lacksMajority() }
 
-// noteMerge takes the branches of a slot. own is the one that this node has had already, or -1.
-func (w *minorityWatch) noteMerge(slot uint16, parts []reported, own int, now int64) {
+// since is Blindness.Since.
+func (w *minorityWatch) since(slot uint16) int64 {
+	if w.blind == nil {
+		return 0
+	}
+	return w.blind.Since(slot)
+}
+
+// noteMerge takes the copies of a slot. stamp and now are the present.
+func (w *minorityWatch) noteMerge(slot uint16, copies []reported, stamp Stamp, now int64) {
 	if w.blind == nil {
 		return
 	}
 
 	blind := w.inMinority
-	for i := range parts {
-		if i == own {
+	for _, r := range copies {
+		if (r.from == Export{}) && r.Has(reconcile.Served|reconcile.Stored) {
 			blind = blind && (w.blind.Since(slot) != 0)
 		} else {
-			blind = blind && knowsNoKeys(&parts[i].Branch, now)
+			blind = blind && knowsNoKeys(&r.Copy, stamp)
 		}
 	}
-
 	w.blind.set(slot, blind, now)
 }
 
-// knowsNoKeys tells whether a branch has nothing of what its slot had before the present owners.
-func knowsNoKeys(b *reconcile.Branch, now int64) bool {
-	beganEmpty := func(g reconcile.Gap) bool {
-		return (g.Holder.Process != 0) && (b.Born >= g.At) && (now-g.At < blindFor.Milliseconds())
-	}
-
-	switch {
-	case b.HasCopies():
-		return false
-	case b.Live || b.Stored || (b.Entries > 0):
-		return slices.ContainsFunc(b.Gaps, beganEmpty)
-	}
-
-	return true
+// knowsNoKeys tells whether a copy has nothing of what its slot had before the present owners.
+func knowsNoKeys(c *reconcile.Copy, now Stamp) bool {
+	loss := c.History.Loss
+	return (loss.Process != 0) && !loss.Copied && (c.History.Born >= loss.At) && (now-loss.At < reconcile.Span(blindFor))
 }
 
 // review ends the blindness once there is a majority again, or the others are forgotten. settled says that

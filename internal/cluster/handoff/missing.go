@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // When a process is missing after a stop of all, the entries of a slot are served without its file if
 //
 //   - some saver vouches for the slot: by its Farewell the process was over, and had not taken the slot since the
-//     saver served it. So the slot's branch has all of its changes, or names their gap.
+//     saver served it. So the slot's History has all of its changes, or awaits them.
 //   - most nodes are back. The missing node may have started again meanwhile, but whatever majority it has run with
 //     shares a node with this one, whose file says so.
 //
@@ -83,10 +84,10 @@ type excuse struct {
 	successor uint64 // see Parted
 }
 
-// covers tells whether the process can have changed nothing in a branch that its merge has not allowed for.
-func (e *excuse) covers(slot uint16, h *reconcile.History) bool {
+// covers tells whether the process can have changed nothing in a copy that its merge has not allowed for.
+func (e *excuse) covers(slot uint16, h *changes.History) bool {
 	// The successor has never met the process, and has nothing to say of it. But it has opened its slots after that end.
-	succeeded := e.successor != 0 && h.Covers(reconcile.Term{Process: e.successor})
+	succeeded := e.successor != 0 && h.HasFollowed(changes.Writer{Process: e.successor})
 
 	return succeeded || e.untouched.Has(slot)
 }
@@ -157,36 +158,26 @@ func (b *Barrier) nodesWithFiles() int {
 
 // vouching decides for many slots whether their entries can do without the missing files.
 type vouching struct {
-	b       *Barrier
-	excuses map[uint64][]excuse // by stop; nil: its entries stay withheld
+	excusesOf func(stop uint64) (all []excuse, enough bool)
+	excuses   map[uint64][]excuse // by stop; nil: its entries stay withheld
 }
 
-// clears tells whether all stops of a slot's entries are verified, or wait only for excused processes.
-func (v *vouching) clears(slot uint16, h *reconcile.History) bool {
-	for _, stop := range h.Unverified.Stops {
-		if !v.b.roster.Withholds(stop) {
-			continue
+// clears tells whether the stop of a doubt waits only for excused processes.
+func (v *vouching) clears(slot uint16, h *changes.History, stop uint64) bool {
+	excuses, decided := v.excuses[stop]
+	if !decided {
+		if all, enough := v.excusesOf(stop); enough {
+			excuses = all
 		}
+		v.excuses[stop] = excuses
+	}
 
-		excuses, decided := v.excuses[stop]
-		if !decided {
-			if all, enough := v.b.excusesOf(stop); enough {
-				excuses = all
-			}
-			v.excuses[stop] = excuses
-		}
-
-		for i := range excuses {
-			if !excuses[i].covers(slot, h) {
-				return false
-			}
-		}
-		if excuses == nil {
+	for i := range excuses {
+		if !excuses[i].covers(slot, h) {
 			return false
 		}
 	}
-
-	return true
+	return excuses != nil
 }
 
 // Awaited is a node for whose warm file entries are withheld.
@@ -202,17 +193,18 @@ func (b *Barrier) Withheld() (slots Set, awaited []Awaited) {
 	stops := map[uint64]bool{}
 	processes := map[uint64]bool{}
 	for slot, f := range b.fading {
-		if f.withheld == 0 || b.state(slot) != Served {
+		if f.Withheld == 0 {
 			continue
 		}
 
 		slots.Add(slot)
-		for _, stop := range b.history[slot].Unverified.Stops {
-			stops[stop] = true
-		}
-		for _, g := range b.history[slot].Gaps {
-			if g.Withheld && g.Due != 0 {
-				processes[g.Holder.Process] = true
+		for _, d := range b.copies.History(slot).Doubts() {
+			switch {
+			case !d.Hides || (d.Due == 0):
+			case d.Cause == changes.Stop:
+				stops[d.Of] = true
+			case d.Cause == changes.Vanished:
+				processes[d.At.Writer.Process] = true
 			}
 		}
 	}

@@ -2,8 +2,6 @@ package handoff
 
 import (
 	"testing"
-
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 // Node 1 has crashed with what would verify the slot. While a file is awaited, any new member has all asked again.
@@ -13,9 +11,7 @@ func TestWaitingSeemedToHelpAgainWheneverTheMembersChanged(t *testing.T) {
 	w.adopt(0, targets([]int{0}, []int{0}))
 
 	crashed := Peer{nodeID(1), 1}
-	now := b.millis()
-	gap := reconcile.Gap{Holder: reconcile.Final(crashed.Process()), At: now, Due: now + reconcile.FadeFor.Milliseconds(), Withheld: true}
-	b.setHistory(0, new(b.history[0].With(gap)))
+	withholdFor(b, crashed.Process())
 	b.farewells = []Farewell{{Members: []Parted{{Peer: crashed}}}}
 
 	expect := func(when string, back bool) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 func nodeID(i int) (id topology.NodeID) {
@@ -37,10 +37,16 @@ func (m message) name() string {
 	if m.take {
 		return fmt.Sprintf("%d/%d>%d take %d gen %d ask %d %v %d", m.from, m.boot, m.to, m.slot, m.gen, m.ask.ID, m.answer, m.given)
 	}
-	w := resp.Writer{Proto: 2}
-	m.said.Write(&w)
-	return fmt.Sprintf("%d/%d>%d #%d %s %s %v %v %s", m.from, m.boot, m.to, m.ask.ID, FormatRanges(m.ask.Ranges), FormatRanges(m.ask.Pull),
-		m.ask.Last, m.answer, w.Buf)
+
+	// Stamps are left out. They differ with the order of events, and nothing else would.
+	said := fmt.Sprint(m.said.Agreed, m.said.Ready, m.said.Why, m.said.Exports)
+	if m.said.Report != nil {
+		for _, c := range m.said.Report.Copies {
+			said += fmt.Sprint(c.Slot, c.Entries, c.Marks, c.History.Position().Writers(), c.History.Len())
+		}
+	}
+	return fmt.Sprintf("%d/%d>%d #%d %s %s %v %v %s", m.from, m.boot, m.to, m.ask.ID, FormatRanges(m.ask.Ranges), FormatRanges(m.ask.Gained),
+		m.ask.Last, m.answer, said)
 }
 
 // world is N barriers and a network that keeps every message for ever: any of
@@ -78,7 +84,7 @@ func (w *world) newBarrier(i int) *Barrier {
 }
 
 func requestOf(from Peer, a Ask) Request {
-	return Request{From: from, Ask: a.ID, Ranges: a.Ranges, Last: a.Last, Pull: a.Pull, Long: a.Long}
+	return Request{From: from, Ask: a.ID, Ranges: a.Ranges, Last: a.Last, Gained: a.Gained, Long: a.Long, NoCopies: true, Stamp: a.Stamp}
 }
 
 // targets builds Targets: members by index, owner per slot by index.
@@ -116,6 +122,7 @@ func (w *world) post(m message) {
 
 func (w *world) postAsks(from int, asks []Ask) {
 	for _, a := range asks {
+		a.Stamp = w.barriers[from].stamp()
 		w.post(message{from: from, boot: w.boots[from], to: int(a.To[19]) - 1, ask: a})
 	}
 }
@@ -134,6 +141,7 @@ func (w *world) deliver(m message) {
 	if !m.answer {
 		v, asks := b.Release(requestOf(Peer{nodeID(m.from), m.boot}, m.ask))
 		w.postAsks(m.to, asks)
+		v.Stamp = b.stamp()
 		v.Why = v.Why[:min(len(v.Why), 1)] // refusals are all alike
 		if m.ask.ID != 0 {
 			w.post(message{from: m.to, to: m.from, boot: m.boot, ask: m.ask, answer: true, said: v})
@@ -152,10 +160,12 @@ func (w *world) deliver(m message) {
 // take asks for the key of a slot, if it may be pulled.
 func (w *world) take(node int, slot uint16) bool {
 	c := w.slots[node].cell(slot)
-	if !c.open || c.touched || c.value != 0 {
+	if (len(c.sources) == 0) || c.touched || (c.value != 0) {
 		return false
 	}
-	w.post(message{take: true, from: node, boot: w.boots[node], to: int(c.from.Peer.ID[19]) - 1, slot: slot, gen: c.gen, ask: Ask{ID: c.from.Ask}})
+
+	from := c.sources[0].From
+	w.post(message{take: true, from: node, boot: w.boots[node], to: int(from.Peer.ID[19]) - 1, slot: slot, gen: c.gen, ask: Ask{ID: from.Ask}})
 	return true
 }
 
@@ -165,28 +175,21 @@ func (w *world) deliverTake(m message) {
 	if !m.answer {
 		given := -1
 		want := Export{Peer{nodeID(m.from), m.boot}, m.ask.ID}
-		if (c.offer == want) && (c.to != Export{}) {
-			c.export(want)
-		}
 		if !w.slots[m.to].on[m.slot] && c.to == want {
-			if w.take(m.to, m.slot) {
-				return // it is on its way to the giver
-			}
 			given = c.value
 		}
 		w.post(message{take: true, from: m.to, to: m.from, boot: m.boot, slot: m.slot, gen: m.gen, ask: m.ask, answer: true, given: given})
 		return
 	}
-	if m.boot != w.boots[m.to] || !c.open || c.gen != m.gen {
+	if (m.boot != w.boots[m.to]) || (len(c.sources) == 0) || (c.gen != m.gen) || (c.sources[0].From.Peer.ID != nodeID(m.from)) {
 		return
 	}
+
 	switch {
-	case m.given < 0:
-		c.open = false
-	case m.given == 0:
-		c.touched = true
+	case (m.given <= 0) || outdates(c.sources[0].Judge):
+		c.sources = c.sources[1:]
 	case c.value == 0 && !c.touched || w.untouched:
-		c.value, c.touched = m.given, true
+		c.value = m.given
 	}
 }
 
@@ -201,7 +204,7 @@ func (w *world) write(node int, slot uint16, remove bool) bool {
 		version = w.versions
 	}
 	c := w.slots[node].cell(slot)
-	c.write(version, *w.clock, !w.unlisted)
+	c.write(version, w.slots[node].clock.Tick(*w.clock), !w.unlisted)
 	w.latest[slot] = version
 	return true
 }
@@ -212,7 +215,7 @@ func (w *world) stale() (node, slot int, bad bool) {
 	for i, s := range w.slots {
 		for k, on := range s.on {
 			_, fades := w.barriers[i].fading[uint16(k)]
-			if c := s.cells[k]; c.written < c.withheld {
+			if c := s.cells[k]; c.set < c.withheld {
 				continue
 			}
 			if v := s.cells[k].value; !(fades && w.crashes) && on && v != 0 && v != w.latest[k] {
@@ -228,6 +231,7 @@ func (w *world) restart(node int) {
 	w.boots[node]++
 	s := w.slots[node]
 	s.on, s.cells = make([]bool, len(s.on)), make([]cell, len(s.on))
+	s.clock = new(keylog.Clock)
 	w.barriers[node] = w.newBarrier(node)
 }
 
@@ -272,11 +276,12 @@ func (w *world) fingerprint(b []byte) string {
 			}
 		}
 		for k := range w.slots[i].on {
-			for _, r := range x.unmerged[uint16(k)].parts {
+			for _, r := range x.unmerged[uint16(k)].copies {
 				b = append(b, 'o', byte(r.from.Ask), r.from.Peer.ID[19])
 			}
-			c := x.exported[uint16(k)]
-			b = append(b, 's', byte(x.stamps[k]), byte(c.Ask), byte(b2i(c.passed)))
+			if h := x.held[uint16(k)]; h != nil {
+				b = append(b, 's', byte(h.told.Ask), byte(h.marks), byte(b2i(h.unheard)), byte(b2i(h.open)))
+			}
 		}
 	}
 	for _, v := range w.latest {
@@ -293,17 +298,25 @@ func (w *world) clone() *world {
 	c.net, c.latest, c.boots = slices.Clone(w.net), slices.Clone(w.latest), slices.Clone(w.boots)
 	c.barriers, c.slots = nil, nil
 	for i, b := range w.barriers {
-		s := &bitSlots{on: slices.Clone(w.slots[i].on), cells: slices.Clone(w.slots[i].cells), deaf: w.slots[i].deaf}
+		s := w.slots[i].clone(*w.clock)
 		nb := *b
 		nb.slots, nb.pending, nb.unasked = s, maps.Clone(b.pending), maps.Clone(b.unasked)
-		nb.copies = newCopies(len(b.history))
-		for slot := range b.history {
+		nb.copies = newCopies(len(s.on))
+		for slot := range uint16(len(s.on)) {
 			nb.copies.words[slot].Store(b.copies.words[slot].Load())
+			nb.copies.setHistory(slot, b.copies.History(slot))
 		}
-		nb.leftOver = maps.Clone(b.leftOver)
-		nb.inSync = maps.Clone(b.inSync)
-		nb.exported, nb.unmerged, nb.stamps = maps.Clone(b.exported), maps.Clone(b.unmerged), slices.Clone(b.stamps)
-		nb.history, nb.parked, nb.fading = slices.Clone(b.history), maps.Clone(b.parked), maps.Clone(b.fading)
+		nb.copies.held[0].Store(b.copies.held[0].Load())
+
+		nb.held = map[uint16]*heldSlot{}
+		for slot, h := range b.held {
+			nb.held[slot] = new(*h)
+		}
+		nb.unmerged = maps.Clone(b.unmerged)
+		for slot, all := range b.unmerged {
+			nb.unmerged[slot] = unmergedSlot{slices.Clone(all.copies), slices.Clone(all.lost)}
+		}
+		nb.fading = maps.Clone(b.fading)
 		nb.holders.of, nb.holders.lost = slices.Clone(b.holders.of), maps.Clone(b.holders.lost)
 		c.slots = append(c.slots, s)
 		c.barriers = append(c.barriers, &nb)

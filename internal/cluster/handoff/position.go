@@ -47,13 +47,10 @@ func (c *Copies) AdvanceShard(p Peer, shard, mask uint16, stamp changes.Stamp) {
 	advance(&(*further.Load())[shard&mask], stamp)
 }
 
-// Position returns up to which stamp the copies of a slot have the changes of their process, for as long as that feeds them.
-// It is 0 in the states in which they may have refused some.
+// Position returns up to which stamp the copy of a slot has the changes of the process that it follows; 0 if there is none.
 func (c *Copies) Position(slot uint16) changes.Stamp {
-	h := c.holding(slot)
-	if (h.state != Replica) && (h.state != Reserve) {
-		return 0
+	if tag := c.word(slot).sender; tag != 0 {
+		return c.copierOf(tag).position.of(slot)
 	}
-
-	return c.copierOf(h.sender).position.of(slot)
+	return 0
 }

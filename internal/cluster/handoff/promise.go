@@ -13,8 +13,8 @@ import (
 // given up would stay unserved for as long as the load lasts. So an asker that has waited a whole timing.Answer, half
 // of that life, asks for a long agreement.
 //
-// A member that gives one keeps, for that much longer, the two promises on which every agreement rests:
-// it does not declare the asker dead for its silence, and it takes no copies of the slots from anybody else.
+// A member that gives one keeps, for that much longer, the promise on which every agreement rests:
+// it does not declare the asker dead for its silence.
 
 // longAgreementLife is agreementLife for such an agreement. A verdict on a silent node takes about as long anyway.
 // Both sides must mean the same time, so it cannot change.

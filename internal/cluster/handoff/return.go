@@ -10,10 +10,10 @@ import (
 // stay with the stand-ins until it can serve them. Meanwhile most slots of its file have other owners, and their entries
 // would be exported there and fetched back. So they stay parked. For the others that is as if the file were still away.
 
-// KeepFile has the branches of the warm file stay here for as long as this node is joining. Call it before the first step.
+// KeepFile has the copies of the warm file stay here for as long as this node is joining. Call it before the first step.
 func (r *Runner) KeepFile() { r.With(func(b *Barrier) { b.returning = true }) }
 
-// keepsFile tells whether the branches of the warm file wait here for their slots.
+// keepsFile tells whether the copies of the warm file wait here for their slots.
 func (b *Barrier) keepsFile() bool {
 	if b.o.Unsharded && (b.cur != nil) && b.cur.isIn(b.self.ID, topology.Active) { // no slot will come, and the file would keep replicas out
 		return false

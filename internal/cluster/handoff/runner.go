@@ -18,7 +18,6 @@ import (
 // Bounds of the asking.
 const (
 	adoptWait      = timing.Slow            // how long new targets wait for the answers under way
-	lastAskWait    = askTimeout             // and for those that give slots up, while their members are well
 	remindInterval = 500 * time.Millisecond // how often the owner of lost slots is reminded
 	// choreRestFactor is the least such interval over what its chores took, up to maxRest. They go through all slots
 	// that are moving, under the lock that every answer needs.
@@ -28,12 +27,43 @@ const (
 // Sender sends one Ask to its member and waits for the answer.
 type Sender func(ctx context.Context, a Ask) (Answer, error)
 
+// Log is the engine's change log.
+type Log interface {
+	Now() int64
+	Lists() bool
+	ListChanges(on bool)
+	ListUntil(changes uint64)
+	Listed() (keys, most int64, changes uint64)
+	TrimChanges(before Stamp)
+}
+
+// recordedLog is the reconcile.Log of a Runner: the engine's, with the histories and the logs of the followers.
+type recordedLog struct {
+	Log
+	b *Barrier
+}
+
+// ListChanges lets a list begin with what the followers have not confirmed. One of them may be about to take over.
+func (l recordedLog) ListChanges(on bool) {
+	begins := on && !l.Lists()
+	l.Log.ListChanges(on)
+	if begins {
+		l.b.listUnconfirmed(new(l.b.served()))
+	}
+}
+
+func (l recordedLog) TrimChanges(before int64) {
+	stamp := l.b.slots.Stamps().StampOf(before)
+	l.Log.TrimChanges(stamp)
+	l.b.trimHistories(stamp)
+}
+
 // RunnerOptions configure a Runner.
 type RunnerOptions struct {
 	Self   Peer
 	Slots  Slots
-	Log    reconcile.Log // of the engine behind Slots, with its clock
-	Seeded bool          // see reconcile.NewRecorder
+	Log    Log  // of the engine behind Slots, with its clock
+	Seeded bool // see reconcile.NewRecorder
 	// Seeds are where the node looks for its cluster; see reconcile.Recorder.Seek.
 	Seeds []string
 	// ServeUnverified lets entries from a warm file fade where they would be withheld.
@@ -48,13 +78,11 @@ type RunnerOptions struct {
 	FadeCopies bool
 	// HasClasses tells whether any keys are declared, whose copies must not wait; nil: never. It must not block.
 	HasClasses func() bool
-	// HoldsCopies tells whether this node is to keep the copies of a slot, for an owner that claims
-	// reserves; nil: never. It must not block.
+	// Replicated says that the node keeps copies of its slots at others.
+	Replicated bool
+
+	// HoldsCopies tells whether this node is to keep the replica of a slot; nil: never. It must not block.
 	HoldsCopies func(owner Peer, slot uint16) bool
-	// Steady tells whether there are replicas, and a process is a living member; nil: never. It must not block.
-	Steady func(Peer) bool
-	// Moves may be nil without HoldsCopies and Steady.
-	Moves Moves
 	// ReturnWithin is how long a member that saves may take to be back; nil or 0: the usual times hold. It must not block.
 	ReturnWithin func() time.Duration
 	// IsBeingRemoved tells whether a draining member has said that it leaves for good; nil: none has. It must not block.
@@ -104,7 +132,8 @@ func NewRunner(o RunnerOptions) *Runner {
 	o.Peers = cmp.Or(o.Peers, timing.NewPeers())
 	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
 	r := &Runner{o: o, flying: map[uint64]Ask{}, agreements: map[uint64]datedAsk{},
-		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
+		b: NewBarrier(o.Self, o.Slots, MaxSlots, now)}
+	r.rec = reconcile.NewRecorder(recordedLog{o.Log, r.b}, o.Seeded)
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
 	r.b.claiming = r.rec.Claim
@@ -145,6 +174,10 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	if r.o.Unsharded && t.leaves(r.o.Self.ID) && r.b.lost.Has(0) && !suspects && !wasAway(r.b) {
 		r.rec.Lighten()
 	}
+	if !r.b.lost.Empty() {
+		r.rec.Claim()
+		r.b.listUnconfirmed(&r.b.lost)
+	}
 	r.publishSteps()
 	r.opening.note(r.b)
 	r.noteWaits()
@@ -153,30 +186,22 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.start(asks)
 }
 
-// Quiesce lets the Asks under way end, for adoptWait at most, and sends none until resume is
-// called. New targets would void their answers, which may bring entries.
-func (r *Runner) Quiesce() (resume func()) {
-	return r.QuiesceFor(func(Peer) bool { return false })
+// wasAway tells whether copies may have taken the place of a node lately.
+func wasAway(b *Barrier) bool {
+	now := b.now()
+	return b.rechecking || (now.Sub(b.rechecked) < KeepFor) || (now.Sub(b.healed) < KeepFor)
 }
 
-// QuiesceFor is Quiesce, but waits up to lastAskWait for the members that are giving slots up and are well.
-// If such an answer is void and the slots go to a third node, that one cannot always accept their entries: unheard.go.
-// The wait costs little, since no slot opens anywhere until that member has answered. isWell must not block.
-func (r *Runner) QuiesceFor(isWell func(Peer) bool) (resume func()) {
+// Quiesce lets the Asks under way end, for adoptWait at most, and sends none until resume is
+// called. New targets would void their answers, although those may have given slots up.
+func (r *Runner) Quiesce() (resume func()) {
 	ctx, cancel := context.WithTimeout(r.ctx, adoptWait)
 	defer cancel()
-	end := time.Now().Add(lastAskWait)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.quiet++
 	r.waitWhile(ctx, func() bool { return len(r.flying) > 0 })
-
-	// Nothing here tells when a member's health changes.
-	for r.awaitsEntries(isWell) && time.Now().Before(end) && (r.ctx.Err() == nil) {
-		look, stop := context.WithTimeout(r.ctx, timing.Tick)
-		r.waitWhile(look, func() bool { return r.awaitsEntries(isWell) })
-		stop()
-	}
 
 	clear(r.flying) // nobody waits for these again
 	return func() {
@@ -185,17 +210,6 @@ func (r *Runner) QuiesceFor(isWell func(Peer) bool) (resume func()) {
 		r.quiet--
 		r.changed.Notify()
 	}
-}
-
-// awaitsEntries tells whether an answer is under way that may export slots to this node. mu is held.
-func (r *Runner) awaitsEntries(isWell func(Peer) bool) bool {
-	for _, a := range r.flying {
-		if a.Last && isWell(a.Targets.Members[a.Targets.index(a.To)]) {
-			return true
-		}
-	}
-
-	return false
 }
 
 // Pause is Quiesce for a process that is about to save. It first completes a takeover that has
@@ -259,8 +273,9 @@ func (r *Runner) Release(q Request) Answer {
 	if a.Long {
 		r.promises.give(q.From.ID)
 	}
-	if a.Inventory != nil {
-		a.Inventory.Absent = r.rec.Absent()
+	a.Stamp = r.b.stamp()
+	if a.Report != nil {
+		a.Report.Absent = r.rec.Absent()
 	}
 	if a.Agreed {
 		r.changed.Notify()
@@ -285,11 +300,8 @@ func (r *Runner) Recheck(stood time.Duration) {
 func (r *Runner) Taken(by Export, ranges, full []Range) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	exports := len(r.b.exported)
-	r.b.Taken(by.Peer, withoutLaterExports(r.b, by, ranges), full)
-	if len(r.b.exported) != exports { // the end of a backup concerns nobody
-		r.changed.Notify()
-	}
+	r.b.Taken(by, ranges, full)
+	r.changed.Notify()
 }
 
 // change is With for what may change exports or serving bits.
@@ -377,10 +389,10 @@ func (r *Runner) remindLoop() {
 			if r.b.awaitsMoves() {
 				r.rec.Moving()
 			}
-			r.rec.Tick(since)
-			if !r.rec.Expects() {
-				forgetTrails(r.b)
+			if !r.b.lost.Empty() {
+				r.rec.Claim()
 			}
+			r.rec.Tick(since)
 			r.noteWaits()
 			if dropped {
 				r.changed.Notify()
@@ -390,14 +402,4 @@ func (r *Runner) remindLoop() {
 
 		every = max(every, min(choreRestFactor*time.Since(began), maxRest).Truncate(remindInterval))
 	}
-}
-
-// History returns the history of the slot's branch on this node; zero if there is none.
-func (r *Runner) History(slot uint16) (h reconcile.History) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if own := r.b.history[slot]; own != nil {
-		h = *own
-	}
-	return h
 }

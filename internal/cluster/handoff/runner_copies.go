@@ -1,52 +1,7 @@
 package handoff
 
-import (
-	"math/bits"
-	"slices"
-)
-
 // Copies are those of this node.
 func (r *Runner) Copies() *Copies { return r.b.copies }
-
-// Tagged yields the slots that may hold copies. The more members there are, the fewer these are, so a walk for each
-// member costs no more in a large cluster than in a small one.
-func (c *Copies) Tagged(yield func(slot uint16) bool) {
-	for i := range c.tagged {
-		for word := c.tagged[i].Load(); word != 0; word &= word - 1 {
-			if !yield(uint16(i*64 + bits.TrailingZeros64(word))) {
-				return
-			}
-		}
-	}
-}
-
-// SlotsOf returns the slots for which Of returns p.
-func (c *Copies) SlotsOf(p Peer) Set { return c.slotsOf(p, State.takesOver) }
-
-func (c *Copies) slotsOf(p Peer, in func(State) bool) (slots Set) {
-	tag := c.find(p)
-	for slot := range c.Tagged {
-		if h := c.holding(slot); tag != 0 && h.sender == tag && in(h.state) {
-			slots.Add(slot)
-		}
-	}
-
-	return slots
-}
-
-// Senders returns the processes of which there are copies.
-func (c *Copies) Senders() (all []Peer) {
-	var before Peer
-	for slot := range c.Tagged {
-		of := c.sender(slot)
-		if of != before && of != (Peer{}) && !slices.Contains(all, of) {
-			all = append(all, of)
-		}
-		before = of
-	}
-
-	return all
-}
 
 // With runs fn under the lock of the barrier. It is for the methods that neither return Asks nor change serving
 // bits, such as those about copies. fn must not call the Runner.
@@ -64,22 +19,6 @@ func (r *Runner) Alive(p Peer) bool {
 	return r.b.alive(p)
 }
 
-// SetCopying says who knows what the copies of this node's slots lack. It must be called before the first Adopt.
-func (r *Runner) SetCopying(c Copying) {
-	r.With(func(b *Barrier) { b.copying = c })
-}
-
-// SetSyncer says who knows which copies at a taker are the latest. It must be called
-// before the first Adopt.
-func (r *Runner) SetSyncer(s Syncer) {
-	r.With(func(b *Barrier) { b.syncer = s })
-}
-
-// DropCopies is Barrier.DropCopies.
-func (r *Runner) DropCopies(keep func(slot uint16, of Peer) bool) {
-	r.With(func(b *Barrier) { b.DropCopies(keep) })
-}
-
 // Served returns the serving bits as they are between two agreements.
 func (r *Runner) Served() (slots Set) {
 	r.mu.Lock()
@@ -92,4 +31,37 @@ func (r *Runner) Served() (slots Set) {
 	}
 
 	return slots
+}
+
+// SetStreams names what sends this node's changes to the holders of its slots. It must be called before the first Adopt.
+func (r *Runner) SetStreams(s Streams) {
+	r.With(func(b *Barrier) { b.streams = s })
+}
+
+// Followed is Barrier.Followed. It takes the lock only if a copy waits for a new owner.
+func (r *Runner) Followed(p Peer) Set {
+	slots := r.b.copies.SlotsOf(p)
+	for slot := range slots.All() {
+		if r.b.copies.has(slot, isPassed|isInherited) {
+			r.With(func(b *Barrier) { slots = b.Followed(p) })
+			break
+		}
+	}
+	return slots
+}
+
+// PauseStreams takes all copies from their streams, so that the owners begin anew.
+func (r *Runner) PauseStreams() {
+	for _, p := range r.b.copies.Senders() {
+		r.PauseStream(p)
+	}
+}
+
+// PauseStream is PauseStreams for one process.
+func (r *Runner) PauseStream(p Peer) {
+	r.With(func(b *Barrier) {
+		for slot := range b.copies.SlotsOf(p).All() {
+			b.Pause(p, slot)
+		}
+	})
 }

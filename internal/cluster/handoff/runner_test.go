@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -84,8 +85,8 @@ func (g *group) sender(from int) Sender {
 		}
 		answer := g.runners[other].Release(requestOf(Peer{nodeID(from), 1}, a))
 		var err error
-		if answer.Inventory != nil { // the asker changes its times, so it gets a copy as over the wire
-			answer.Inventory, err = reconcile.Decode(answer.Inventory.Encode())
+		if answer.Report != nil { // the asker changes its times, so it gets a copy as over the wire
+			answer.Report, err = reconcile.Decode(answer.Report.Encode())
 		}
 		return answer, err
 	}
@@ -273,23 +274,24 @@ func TestListedChangesOutlastAStandstill(t *testing.T) {
 		log := &jumpingLog{Log: g.engines[0]}
 		r.With(func(*Barrier) {
 			r.o.Log = log
-			r.rec = reconcile.NewRecorder(log, true)
+			r.rec = reconcile.NewRecorder(recordedLog{log, r.b}, true)
 			r.rec.Members(r.b.cur.owners())
 			r.rec.Claim()
 		})
-		g.engines[0].AddChanges(0, engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: log.Now()}}})
+		changed := changes.Record{Key: 7, Stamp: g.engines[0].Stamps().Tick(log.Now()), Kind: changes.Changed}
+		g.engines[0].AddChanges(0, changes.Changes{Records: []changes.Record{changed}})
 
 		log.ahead.Store(time.Minute.Milliseconds())
 		pass(2 * remindInterval)
-		if changes := g.engines[0].Changes(0, false); len(changes.Keys) != 1 {
-			t.Errorf("after a standstill the log has %+v; want the key that was changed before it", changes)
+		if listed := g.slots[0].Changed(0, false); len(listed.Records) != 1 {
+			t.Errorf("after a standstill the log has %+v; want the key that was changed before it", listed)
 		}
 	})
 }
 
 // jumpingLog has the clock of a process that has stood still.
 type jumpingLog struct {
-	reconcile.Log
+	Log
 	ahead atomic.Int64 // ms
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
-// fetchAll lets every window bring its key, along chains of them too.
+// fetchAll lets every window bring its key.
 func (w *world) fetchAll() {
 	for range 4 * len(w.slots) {
 		for node := range w.slots {
@@ -30,20 +30,21 @@ func (w *world) fetchAll() {
 func (w *world) acknowledge(lose func() bool) {
 	for i, s := range w.slots {
 		for _, d := range s.declined {
-			if to := w.barriers[d.to.ID[19]-1]; to.self == d.to && !lose() {
-				to.Taken(w.barriers[i].self, []Range{{First: d.slot, Last: d.slot}}, nil)
+			if to := w.barriers[d.to.Peer.ID[19]-1]; to.self == d.to.Peer && !lose() {
+				to.Taken(Export{w.barriers[i].self, d.to.Ask}, []Range{{First: d.slot, Last: d.slot}}, nil)
 			}
 		}
 		s.declined = nil
 	}
 }
 
-// restartWarm replaces a process by one that has its branches.
+// restartWarm replaces a process by one that has its copies.
 func (w *world) restartWarm(node int) {
 	s := w.slots[node]
-	saved, cells := w.barriers[node].Save(Parting{}), s.cells
+	saved, _ := w.barriers[node].Save(Parting{})
+	cells := s.cells
 	w.restart(node)
-	for _, p := range saved.All() {
+	for _, p := range saved.Copies {
 		s.cells[p.Slot].value = cells[p.Slot].value
 	}
 	w.barriers[node].Restore(saved, Previous{Seeking: true})
@@ -82,7 +83,7 @@ func splitWalk(r *rand.Rand, listed bool, breakIt func(w *world)) *world {
 			w.postAsks(node, w.barriers[node].Reminders())
 		case n == 36:
 			w.postAsks(node, w.barriers[node].Recheck(0))
-		case n == 37 && len(w.barriers[node].exported) == 0:
+		case n == 37:
 			w.restartWarm(node)
 		case len(w.net) > 0:
 			i := w.pick(r)
@@ -97,7 +98,7 @@ func splitWalk(r *rand.Rand, listed bool, breakIt func(w *world)) *world {
 	*w.clock++
 	for range 3 { // each owns a slot at some time, and so shows what its file had
 		for owner := range walkNodes {
-			if len(w.barriers[owner].parked) > 0 {
+			if w.barriers[owner].hasParked() {
 				settle(w, targetsWith(w.boots, []int{0, 1, 2, 3}, []int{owner, 1, 2}))
 			}
 		}
@@ -158,7 +159,7 @@ func TestEverySplitOfThree(t *testing.T) {
 			w := newWorld(3, 1)
 			settle(w, targets(all, []int{0}))
 			w.write(0, 0, false)
-			*w.clock++
+			*w.clock += 3000 // the other sides never see this write, so theirs must be clearly later
 			for _, side := range sides {
 				for _, node := range side {
 					w.adopt(node, targets(side, side[:1]))
@@ -179,9 +180,8 @@ func TestEverySplitOfThree(t *testing.T) {
 			if len(writers) > 1 {
 				want = 0
 			}
-			// A slot has one window: where two branches are elsewhere, one brings no entries.
-			if crowded := len(writers) == 1 && !writers[0] && (owner != 0 || sides[0][0] != 0); got != want && !(crowded && got == 0) || len(w.barriers[owner].fading) > 0 {
-				t.Fatalf("sides %v, script %d: version %d, want %d; %+v", sides, script, got, want, w.barriers[owner].history[0])
+			if (got != want) || (len(w.barriers[owner].fading) > 0) {
+				t.Fatalf("sides %v, script %d: version %d, want %d; %+v", sides, script, got, want, w.barriers[owner].copies.History(0))
 			}
 		}
 	}

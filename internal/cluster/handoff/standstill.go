@@ -15,7 +15,7 @@ type standstill struct {
 
 // noteStandstill adds one that began at a time.
 func (b *Barrier) noteStandstill(since int64) {
-	if len(b.standstill.unheard) == 0 || b.isConfirmed(reconcile.Gap{Since: b.standstill.since, Node: nodeOf(b.self)}) {
+	if len(b.standstill.unheard) == 0 || b.isConfirmed(nodeOf(b.self), b.standstill.since) {
 		b.standstill = standstill{since: since, filed: []uint64{b.self.Process()}}
 	}
 	for _, m := range b.cur.Members {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -56,8 +57,9 @@ func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 		return false
 	}
 
-	for slot, p := range b.parked {
-		if b.gained.Has(slot) && ((p.stored && large) || (!p.stored && b.rechecking && slow)) {
+	for slot, h := range b.held {
+		stored := h.marks.Has(reconcile.Stored)
+		if h.isParked() && b.gained.Has(slot) && ((stored && large) || (!stored && b.rechecking && slow)) {
 			return true
 		}
 	}
@@ -76,7 +78,7 @@ func (b *Barrier) noteStarvation(a *Answer) {
 func (b *Barrier) holdsOff() bool { return (b.starved || b.longAway) && b.rechecking && !b.suspended }
 
 // planShrinking follows a member that could not give the gained slots up in time. Other givers may have done so,
-// and their answers must not be voided on their way: nobody else would be offered those entries.
+// and their answers are awaited.
 func (b *Barrier) planShrinking() {
 	if b.shrinking {
 		return
@@ -105,9 +107,7 @@ func (b *Barrier) shrinkStep() []Ask {
 		return nil
 	}
 
-	// As under new targets, the entries that were exported so far must not go with the Asks.
 	b.mergeReported()
-	b.parkReported()
 	b.step = min(max(b.gained.Len()/2, minStepSlots), stepSlots)
 
 	return b.askAnew()
@@ -213,24 +213,24 @@ func (b *Barrier) noteLostStandIns(next *Targets) {
 
 	for _, m := range b.cur.Members {
 		if !slices.Contains(next.Members, m) {
-			b.lostStandIns = withLost(b.lostStandIns, reconcile.Final(m.Process()))
+			b.lostStandIns = withLost(b.lostStandIns, changes.Writer{Process: m.Process(), Since: b.slots.Stamps().StampOf(b.born.UnixMilli())})
 		}
 	}
 }
 
 // withLostStandIns adds them to the vanished holders of a parked slot, unless a member has served it until now.
-func (b *Barrier) withLostStandIns(slot uint16, lost []reconcile.Term) []reconcile.Term {
-	own, parked := b.parked[slot]
-	if !parked || own.live || slices.ContainsFunc(b.unmerged[slot].parts, func(r reported) bool { return r.Live }) {
+func (b *Barrier) withLostStandIns(slot uint16, lost []changes.Writer) []changes.Writer {
+	own := b.held[slot]
+	if !own.isParked() || own.marks.Has(reconcile.Live) || slices.ContainsFunc(b.unmerged[slot].copies, func(r reported) bool { return r.Has(reconcile.Live) }) {
 		return lost
 	}
 
 	for _, standIn := range b.lostStandIns {
-		// One that was only cut off has agreed again, and told of its branch. Nothing would close a gap for it.
+		// One that was only cut off has agreed again, and told of its copy.
 		if b.holders.alive[standIn.Process] {
 			continue
 		}
-		if !slices.ContainsFunc(lost, func(t reconcile.Term) bool { return t.Process == standIn.Process }) {
+		if !slices.ContainsFunc(lost, func(t changes.Writer) bool { return t.Process == standIn.Process }) {
 			lost = withLost(lost, standIn)
 		}
 	}

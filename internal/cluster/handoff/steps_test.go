@@ -122,13 +122,14 @@ func TestReturnGoesOnAfterAStandstillAtAnyMomentOfItsFirstSteps(t *testing.T) {
 	}
 }
 
-// A gap for such a stand-in is never closed, since its branch cannot cover a last term. With a warm file, it withholds the slot.
+// A doubt that awaited such a stand-in would withhold the slot if it had a warm file.
 func TestStandInThatIsBackBeforeAStepLeavesNoGapInIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slots = 4 * stepSlots
 
 		g := newGroup(t, 3)
 		defer g.close()
+		pass(2 * longStandstill) // only members that were there before a standstill can confirm it
 
 		returned := slices.Repeat([]int{1}, slots)
 		all := targets([]int{0, 1, 2}, returned)
@@ -157,8 +158,8 @@ func TestStandInThatIsBackBeforeAStepLeavesNoGapInIt(t *testing.T) {
 		want(t, g, slots-1, 1)
 
 		g.runners[1].With(func(b *Barrier) {
-			if gaps := b.history[slots-1].Gaps; len(gaps) > 0 {
-				t.Errorf("want no gap in a slot of the last step: %+v", gaps)
+			if doubts := b.copies.History(slots - 1).Doubts(); len(doubts) > 0 {
+				t.Errorf("want no doubt in a slot of the last step: %+v", doubts)
 			}
 		})
 	})

@@ -51,7 +51,7 @@ func valueWalk(r *rand.Rand, steps int, breakIt func(w *world)) (hits int, what 
 		case n == 14: // eviction or expiry, of an exported key too
 			c.value, c.touched = 0, true
 		case n == 15:
-			w.barriers[node].Taken(c.to.Peer, []Range{{First: slot, Last: slot}}, nil)
+			w.barriers[node].Taken(c.to, []Range{{First: slot, Last: slot}}, nil)
 		default:
 			i := w.pick(r)
 			m := w.net[i]
@@ -59,6 +59,11 @@ func valueWalk(r *rand.Rand, steps int, breakIt func(w *world)) (hits int, what 
 				w.net = slices.Delete(w.net, i, i+1)
 			}
 			w.deliver(m)
+		}
+		for i, b := range w.barriers {
+			if err := b.Check(); (err != nil) && (breakIt == nil) {
+				return hits, fmt.Sprintf("step %d: at node %d, %v", step, i, err)
+			}
 		}
 		if node, slot, bad := w.stale(); bad {
 			return hits, fmt.Sprintf("step %d: node %d serves version %d of slot %d, the latest is %d",

@@ -11,9 +11,13 @@ import (
 //
 // When two clusters meet, one becomes the host and the other its newcomer. That is decided once, by the
 // first process to hear of both, and the roster keeps the decision. So it also holds for nodes of either
-// side that are stopped at that moment, whenever they return. newcomer.go has what follows from it.
+// side that are stopped at that moment, whenever they return.
+// What a newcomer did by itself must remove nothing at its host: changes.History.Void.
 
 const (
+	// clearlyLater is by how many ms two ages must differ to tell which cluster is older.
+	clearlyLater = 2000
+
 	// maxNewcomers bounds Cluster.Newcomers. One that is forgotten passes for a part of its host.
 	maxNewcomers = 64
 	// ProvenAfter is how long a process must have run for its cluster to be no trial.
@@ -30,7 +34,7 @@ type Cluster struct {
 	Members   uint64 // the most that it has had at a time
 	Newcomers []Newcomer
 
-	Private  bool // it has branches with History.Private
+	Private  bool // it has copies with History.Private
 	Complete bool // since its last outage, one of its nodes has met all of its seeds
 	Proven   bool // see ProvenAfter
 	Ageless  bool // a stop of unknown length is missing from its age
@@ -87,7 +91,7 @@ func (r *Roster) AfterUnknownStop() *Roster {
 func (r *Roster) size() uint64 { return max(r.Cluster.Members, uint64(len(r.ClusterNodes))) }
 
 // Meeting returns r as it is when its process has heard that of o. joined says that its own cluster has
-// just become a newcomer, so that its branches have to be admitted.
+// just become a newcomer, so that its copies have to be admitted.
 func (r *Roster) Meeting(o *Roster, now int64) (next *Roster, joined bool) {
 	own, other := r.Cluster, o.Cluster
 	switch {

@@ -1,31 +1,8 @@
 package reconcile
 
 import (
-	"fmt"
-	"reflect"
 	"testing"
 )
-
-func sample7() *Inventory {
-	r := sample6()
-	r.Roster.Cluster = Cluster{ID: 1, Founded: 990, Dated: 2, Members: 3, Newcomers: []Newcomer{{4, 995}}, Private: true, Proven: true}
-	r.Roster.Reached = []uint64{9}
-	p := &r.Parts[0]
-	p.Brought, p.Voided = Brought{Newcomer{4, 995}, true}, []Voided{{4, 994}}
-	p.Handovers[0], p.Gaps[0].Mixed = Handover{Term{7, 6}, 600, true, false}, true
-	p.Gaps[0].Successor, p.FiledLater = 9, []Filed{{&Ending{Process: 5}, 1000}}
-	return r
-}
-
-func TestFormat7(t *testing.T) {
-	encoded, before := sample7().Encode(), sample6().Encode()
-	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"070115020301040b0100010109010105000100040b0101040d0601000109010001" {
-		t.Errorf("written as %s", got[2*len(before):])
-	}
-	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample7()) {
-		t.Errorf("read as %+v, %v", r, err)
-	}
-}
 
 // founded returns the roster of the node id, which has founded the cluster id at a time.
 func founded(id uint64, at int64) *Roster {

@@ -1,389 +1,387 @@
 package reconcile
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
-// Filter tells which entries of a branch are out of date, by the engine.Fingerprint of their keys.
-type Filter struct {
-	Changed map[uint32]bool               // keys that were changed elsewhere
-	Only    map[uint32]bool               // if not nil, all other keys go as well
-	OnlyIn  map[engine.DB]map[uint32]bool // the same for some databases
-	Purged  []Purged                      // prefixes; see RejectsKey
-	Copies  bool                          // those others are mere copies, whose going is no loss
-	// Served says that the entries were served after those changes, so a linked cluster may have copied them.
-	Served bool
+// Meeting is what a new owner knows when it opens a slot.
+type Meeting struct {
+	Writer changes.Writer // the owner, from now on; its Since is above all stamps of the copies
+	Copies []Copy
+	Lost   []changes.Writer // that have asked for the slot and vanished: see Loss
+
+	// Flushes are those that the owner has just had. Clients flush one node after the other.
+	Flushes []changes.Removal
+
+	// FlushWithin is the time in which a flush reaches all nodes.
+	FlushWithin Stamp
+
+	// Purges are the recent ones of any slot. They stand in for those that a log has lost.
+	Purges []changes.Removal
+
+	Runs    func(process uint64) bool
+	Cleared func(changes.Doubt) bool // by what the owner knows of its members
+
+	Rechecking bool // the owner may have been away, so a copy that is Live proves nothing
+	StartsAll  bool // no member has seen the owner restart
+	FadeCopies bool // the followers of a crashed owner fade
+	ShowsFiles bool // entries from a warm file fade where they would be withheld
+	Linked     bool // entries may have come from another cluster, and are then as old as they are there
 }
 
-// Rejects tells whether the entry of a key has to go.
-func (f Filter) Rejects(db engine.DB, fingerprint uint32) bool {
-	if only, flushed := f.OnlyIn[db]; flushed && !only[fingerprint] {
-		return true
-	}
-	return f.Changed[fingerprint] || f.Only != nil && !f.Only[fingerprint]
+// Outcome is the result of a Merge.
+type Outcome struct {
+	History *changes.History
+
+	// Judges has one for the entries of each copy; nil if none of them stays.
+	Judges []*changes.Judge
+
+	// Guessed says of each copy that it loses entries because nobody can name the changes that it has missed.
+	Guessed []bool
+
+	// Vanished is an owner that has ended without a handover, and whose end is news; 0: there is none.
+	Vanished uint64
+
+	// TookOver says that its followers take its place, and may lack its last changes.
+	TookOver bool
 }
 
-// ServedOld tells whether a rejected entry was served although it was out of date. Mere copies were not.
-func (f Filter) ServedOld(fingerprint uint32) bool {
-	return f.Served && (!f.Copies || f.Changed[fingerprint])
+// merge is a Merge under way.
+type merge struct {
+	*Meeting
+	Outcome
+
+	now   Stamp
+	views []*changes.History // of the copies, with the births that count here
+	gone  []bool             // copies whose entries all go, whatever their judges say
 }
 
-// IsZero tells whether the filter lets everything pass.
-func (f Filter) IsZero() bool {
-	return len(f.Changed) == 0 && f.Only == nil && f.OnlyIn == nil && f.Purged == nil
+// Merge unites the copies of a slot.
+func Merge(meeting *Meeting) Outcome {
+	m := merge{Meeting: meeting, now: meeting.Writer.Since + 1, gone: make([]bool, len(meeting.Copies))}
+
+	m.unite()
+	m.noteLosses()
+	m.History = WithoutDoubts(m.History, func(d changes.Doubt) bool { return m.Cleared(d) || m.isReplaced(d) })
+	m.judge()
+
+	doubted := m.settleDoubts()
+	flushed := m.applyFlushes()
+	if doubted || flushed {
+		m.judge()
+	}
+
+	m.noteOrigin()
+	return m.Outcome
 }
 
-// Result is what becomes of the entries of one branch.
-type Result struct {
-	Filter
-	Drop   bool // all of them go
-	Unsure bool // there were changes elsewhere that Filter does not know
-	Rules  Rules
-	// Retimed says that the merge has changed times in the log of the branch; see redate.go.
-	Retimed bool
-
-	counted  int   // changes that counted against it
-	earliest int64 // of the changes that counted against it; 0: none did
-	unlisted int64 // the latest of them that may have been of any key
-}
-
-// ServedOldValues tells whether a linked cluster may have copied old values that Filter does not name.
-func (f *Result) ServedOldValues() bool {
-	return f.Served && (f.Drop && (!f.Copies || len(f.Changed) > 0) || f.unlisted != 0)
-}
-
-// Rule is a case of the merge. Nodes count them, so that a test can tell which it has reached.
-type Rule uint8
-
-// The rules; RuleNames says what each is.
-const (
-	RuleUntouched Rule = iota
-	RuleChanged
-	RuleLaterWrite
-	RuleFlushed
-	RuleAfterFlush
-	RuleForeignFlush
-	RulePrivate
-	RuleUnlistedFades
-	RuleUnlistedFile
-	RuleOutweighed
-	RuleGapFades
-	RuleGapWithholds
-	RuleCopiesYield
-	RuleLeftOver
-	RuleStoppedBefore
-	RuleAnyTime
-	RuleFlushedDB
-	RulePurged
-	RuleGivesWay
-	RuleVoided
-	RuleTwinValues
-	RuleRenewed
-	RuleUnfetched
-	RuleOutrun
-	RuleBehind
-	RuleCount
-)
-
-// RuleNames describe the rules.
-var RuleNames = [RuleCount]string{
-	"nothing was changed elsewhere",
-	"a key was changed elsewhere",
-	"a clearly later write stays",
-	"a flush elsewhere",
-	"a write after that flush stays",
-	"a flush in another cluster does not count",
-	"changes from before a node sought this cluster do not count",
-	"unlisted changes make a slot fade",
-	"unlisted changes drop entries from a warm file",
-	"unlisted changes drop a younger and smaller branch",
-	"a vanished holder makes a slot fade",
-	"a vanished holder has entries from a warm file withheld",
-	"copies give way to their original",
-	"entries that stayed behind in a handover return",
-	"a process had stopped before this branch began",
-	"changes count against a warm file whatever their time",
-	"a flush of one database elsewhere",
-	"a deletion by prefix elsewhere",
-	"entries of a newcomer give way",
-	"entries of a newcomer go for its voided changes",
-	"values that a stand-in took from a linked cluster give way",
-	"an entry gives way to one that was renewed",
-	"copies stay that their original had not fetched",
-	"entries give way to whole copies whose log has overflowed",
-	"copies lose what further ones know to be changed",
-}
-
-// Rules is a set of rules.
-type Rules uint32
-
-func (r *Rules) add(rule Rule) { *r |= 1 << rule }
-
-// Has tells whether a rule is in the set.
-func (r Rules) Has(rule Rule) bool { return r&(1<<rule) != 0 }
-
-// Merge joins branches of one slot, none of which continues another. It returns the history of the
-// merged branch, and what becomes of the entries of each. lost are terms of processes that have
-// vanished. The merged change log is the union of the logs, as Merge leaves them in branches: it may change their
-// times. Branches of a newcomer must have been admitted.
-//
-// Several branches exist when nodes have served one slot without knowing of each other: after a
-// split, a standstill, or a restart from a warm file. Two goals pull against each other. No value
-// may stay that a client has overwritten or deleted elsewhere. And nothing else may go, since every
-// entry that goes is a query to the database. So each branch is judged by what the others have
-// changed since it was born (judge.go):
-//
-//	nothing                              its entries stay
-//	keys or prefixes in a change log     those keys go, unless clearly written later here
-//	a flush                              all go, or those of its database, but for later writes
-//	renewals                             the entry with the later deadline stays (renewals.go)
-//	unlisted changes, a vanished holder  nobody can tell: they fade, or are withheld (doubt.go)
-//
-// The invariants are:
-//
-//  1. An entry goes only for a change or a gap elsewhere, never for the absence of its node.
-//  2. Every change is in the log of some branch, by its key or as Unlisted, or a Gap names the
-//     process that vanished with it. Merge hands on the union of the logs and all open gaps, so a
-//     branch that turns up later is still judged by everything that it has missed.
-//  3. Uncertainty costs entries and never yields an old value. Changes are taken as late, and births
-//     as early, as the clocks allow, and two keys with one fingerprint both go.
-//
-// Dropping whatever another node may have served would be simpler, but a node that was alone has
-// served every slot, so each restart could empty the cache. Keeping the newer value of each key, as
-// a replicated store does, needs a timestamp in every entry and a tombstone for every delete, which
-// a cache would evict. A cache may always forget, so it is enough to know which keys were changed,
-// and that costs memory only while a member is missing.
-func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
-	covered := func(t Term) bool {
-		return slices.ContainsFunc(branches, func(b Branch) bool { return b.Covers(t) })
-	}
-	behind := alignCopies(branches, covered)
-	results := make([]Result, len(branches))
-	for i := range branches {
-		results[i] = judge(now, branches, i, covered)
-	}
-	for _, a := range behind {
-		results[a.branch].catchUp(&branches[a.branch], &a)
-	}
-	for i := range branches {
-		settleDoubt(now, &branches[i], &results[i], branches, results)
-	}
-	preferRenewed(now, branches, results, covered)
-	for i := range branches {
-		redate(i, branches, results)
-	}
-	h := History{Born: now}
-	for i := range branches {
-		b, f := &branches[i], &results[i]
-		h = h.withGapsOf(b, f.Drop && !b.livesOnInCopies(branches, results), covered)
-		h.inherit(b, f, branches)
-	}
-	for _, t := range lost {
-		if !covered(t) && h.gapOf(t.Process) < 0 {
-			h = h.adding(Gap{Holder: t, At: now})
-		}
-	}
-	for i := range branches {
-		if !results[i].Drop {
-			h = h.doubting(&branches[i], &results[i], branches, now)
-		}
-	}
-	for i := range branches {
-		results[i].Retimed = postpone(i, branches, now) || results[i].Retimed
-	}
-	h.Private, h.Brought = privateOf(branches), broughtOf(branches, results)
-	h.Handovers = fewHandovers(h.Handovers)
-	h.noteMixing(branches, results)
-	h.Terms = termsOf(branches, h.Handovers)
-	h.After = afterOf(branches, results)
-	h.Filed, h.FiledLater = filedOf(branches, now)
-	return h.bounded(), results
-}
-
-// settleDoubt drops a branch with unknown changes against it where fading is not allowed, or
-// would cost more.
-func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []Result) {
-	if !f.Drop && givesWay(now, b, branches) {
-		f.giveWay(b)
-	}
+// rankOf orders the copies for changes.Unite. If two are each behind a floor of the other, the later one goes, and the
+// earlier one fades. So what must never be served in doubt comes last. An owner comes before its followers, whose logs are shorter.
+func rankOf(c Copy) int {
 	switch {
-	case f.Drop || !f.Unsure:
-	case b.Stored:
-		f.Drop = true
-		f.Rules.add(RuleUnlistedFile)
-	case b.isOutrun(branches, results):
-		f.keepBeyondDoubt(b)
-		f.Rules.add(RuleOutrun)
-	case outweighed(now, b, f, branches, results):
-		f.keepBeyondDoubt(b)
-		f.Rules.add(RuleOutweighed)
-	case b.Withheld(0) != 0: // what clients have written since comes from no file
-		f.keepBeyondDoubt(b)
-		f.Rules.add(RuleUnlistedFile)
+	case c.Has(Foreign):
+		return 4
+	case c.Has(Live):
+		return 0
+	case c.Has(Passed) && c.Has(Lent|Stored):
+		return 3
+	case c.Has(Stored):
+		return 2
+	case c.Has(Served) && !c.Has(Passed):
+		return 0
+	}
+	return 1
+}
+
+func (m *merge) unite() {
+	order := make([]int, len(m.Copies))
+	m.views = make([]*changes.History, len(m.Copies))
+	for i, c := range m.Copies {
+		order[i] = i
+		m.views[i] = c.History
+		switch {
+		case c.Entries == 0:
+			m.views[i] = bornAt(c.History, math.MaxInt64)
+		case m.Linked && c.Has(Served):
+			m.views[i] = bornAt(c.History, 0)
+		}
 	}
 
-	if !f.Drop && !f.Unsure && b.hidesHostInVain(branches) {
-		b.Unverified = Unverified{}
+	slices.SortStableFunc(order, func(i, j int) int {
+		a := m.Copies[i]
+		b := m.Copies[j]
+		return cmp.Or(cmp.Compare(rankOf(a), rankOf(b)), cmp.Compare(b.Entries, a.Entries))
+	})
+	ordered := make([]*changes.History, len(order))
+	for place, i := range order {
+		ordered[place] = m.views[i]
+	}
+
+	m.History = changes.Unite(m.Writer, m.now, ordered...)
+	m.History.Writer = m.Writer
+}
+
+// bornAt returns a History that shares its log with h.
+func bornAt(h *changes.History, born Stamp) *changes.History {
+	view := *h
+	view.Born = born
+	return &view
+}
+
+// noteLosses applies rule 10 to the owners that have vanished.
+func (m *merge) noteLosses() {
+	for _, c := range m.Copies {
+		if c.History.Loss.At > m.History.Loss.At {
+			m.History.Loss = c.History.Loss
+		}
+	}
+	if m.hasOwnCopy(m.History.Loss.Process) { // it was only away
+		m.History.Loss = changes.Loss{}
+	}
+
+	// If an owner had vanished since, the copy that is served in its place would say so.
+	if !m.Rechecking && m.anyHas(Live) {
+		return
+	}
+
+	for _, w := range m.Lost {
+		m.noteLost(w)
+	}
+	for _, c := range m.Copies {
+		m.noteFollower(c)
+	}
+	m.History.Advance(m.Writer, m.now)
+}
+
+// isReplaced tells whether a doubt awaits an owner whose follower has taken over as it was. A file that has followed
+// that owner a little further lacks no more than the follower.
+func (m *merge) isReplaced(d changes.Doubt) bool {
+	loss := m.History.Loss
+	return (d.Cause == changes.Vanished) && (d.At.Writer.Process == loss.Process) && loss.Copied && !m.FadeCopies
+}
+
+func (m *merge) anyHas(some Marks) bool {
+	return slices.ContainsFunc(m.Copies, func(c Copy) bool { return c.Has(some) })
+}
+
+// hasOwnCopy tells whether a process has brought the copy that it served.
+func (m *merge) hasOwnCopy(process uint64) bool {
+	return slices.ContainsFunc(m.Copies, func(c Copy) bool { return c.Has(Served) && (c.History.Writer.Process == process) })
+}
+
+// noteLost is for a process that a member has agreed to. It need not have opened the slot.
+func (m *merge) noteLost(w changes.Writer) {
+	if m.History.HasFollowed(w) {
+		return
+	}
+
+	informed := m.anyHas(Informed)
+	m.lose(w.Process, informed)
+	if !informed || m.FadeCopies {
+		m.History.Await(w)
 	}
 }
 
-// soundFrom returns from when the writes of b are clearly later than all unknown changes.
-func (f *Result) soundFrom(b *Branch) int64 { return max(f.unlisted+clearlyLater+1, b.timed()) }
+// noteFollower is for a copy whose owner may have gone on after its position.
+func (m *merge) noteFollower(c Copy) {
+	w := c.History.Writer
+	if c.Has(Served|Stored) || (w.Process == 0) || m.Runs(w.Process) {
+		return
+	}
 
-// keepBeyondDoubt drops the entries of b but for those that were clearly written after all unknown changes.
-// Like fading, it spares any write. What is left is a branch that begins then.
-func (f *Result) keepBeyondDoubt(b *Branch) {
-	since := max(f.soundFrom(b), b.doubtedBefore())
-	f.keepOnly(b, since, false)
-	if !f.Drop {
-		f.Unsure = false
-		b.clearDoubts()
-		b.Born, b.Restored, b.Saved, b.Given = since, 0, 0, nil
+	// A later owner has judged that loss already.
+	continues := func(o Copy) bool {
+		return (o.History.Position().Last(w) > 0) && ((o.History.Writer != w) || o.Has(Served))
+	}
+	if slices.ContainsFunc(m.Copies, continues) {
+		return
+	}
+
+	anyFollowerIs := func(some Marks) bool {
+		return slices.ContainsFunc(m.Copies, func(o Copy) bool { return o.Has(some) && (o.History.Writer == w) })
+	}
+	sealed := anyFollowerIs(Sealed)
+	left := c.Has(Passed) && !anyFollowerIs(Informed|Sealed) // the owner has gone on without it
+
+	tookOver := m.TookOver
+	m.lose(w.Process, !left)
+	m.TookOver = tookOver || (!sealed && !left)
+	if left || (m.FadeCopies && !sealed) {
+		m.History.Await(changes.Writer{Process: w.Process, Since: m.History.Position().Last(w) + 1})
 	}
 }
 
-// outweighed tells whether an older branch is sound and no smaller than what is left of b, which is
-// in doubt. Keeping b would make the whole slot fade, so dropping it loses less. If b has been in a
-// warm file lately, its size does not matter: the doubt may only be about the wall clock. Neither size nor
-// age does if b is from new nodes, which must not make the cluster fade that they have found.
-func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Result) bool {
-	left := b.Entries
-	if f.Only != nil {
-		left = int64(len(f.Only))
+func (m *merge) lose(process uint64, copied bool) {
+	m.Vanished = process
+	m.TookOver = m.TookOver || copied
+	m.History.Loss = changes.Loss{Process: process, At: m.now, Copied: copied}
+}
+
+func (m *merge) judge() {
+	m.Judges = make([]*changes.Judge, len(m.Copies))
+	m.Guessed = make([]bool, len(m.Copies))
+	for i, c := range m.Copies {
+		if c.Entries == 0 {
+			continue
+		}
+
+		judge := m.views[i].JudgedBy(m.History)
+		if !c.Has(Served) {
+			judge.RenewSeen(c.History)
+		}
+
+		m.Guessed[i] = m.gone[i] || judge.Guesses()
+		if !m.gone[i] && !judge.OutdatesAll() {
+			m.Judges[i] = judge
+		}
 	}
-	for j := range branches {
-		o := &branches[j]
-		sound := !results[j].Unsure && !results[j].Drop
-		older := o.isOlderThan(b, now) && (o.Entries >= left || b.untimed(now))
-		if sound && (older || o.Entries > 0 && b.isNewTo(o)) {
+}
+
+// settleDoubts decides for each doubt whether its entries fade, are withheld or go. It reports whether any concerns an entry.
+func (m *merge) settleDoubts() (concerns bool) {
+	for _, d := range m.History.Doubts() {
+		concerned := m.concernedBy(d)
+		if len(concerned) == 0 {
+			m.setDoubt(d.At, true, 0)
+			continue
+		}
+
+		concerns = true
+		m.settle(d, concerned)
+	}
+
+	if concerns {
+		m.applyPurges()
+	}
+	return concerns
+}
+
+// concernedBy returns the copies that may have entries from before a doubt.
+func (m *merge) concernedBy(d changes.Doubt) (concerned []int) {
+	for i, c := range m.Copies {
+		if (m.Judges[i] != nil) && !m.gone[i] && (c.History.Born < d.Before()) {
+			concerned = append(concerned, i)
+		}
+	}
+	return concerned
+}
+
+func (m *merge) settle(d changes.Doubt, concerned []int) {
+	// What an earlier owner has left is not worth that the slot fades.
+	if d.Cause == changes.Vanished {
+		concerned = m.drop(concerned, func(c Copy) bool { return c.Has(Passed) && !c.Has(Live|Informed|Stored) })
+	}
+
+	isFile := func(i int) bool { return m.Copies[i].Has(Stored) && !m.ShowsFiles }
+	hasFile := slices.ContainsFunc(concerned, isFile)
+	hides := (d.Hides && (d.Due != 0)) || (hasFile && (d.Cause != changes.Standstill))
+	switch {
+	case hides && (d.Cause == changes.Unlisted) && (d.Due == 0): // nothing could clear it
+		m.History.Enforce(m.Writer, m.now, d.At)
+		return
+	case hides && (d.Cause == changes.Stop) && m.wouldHideOthers(d):
+		m.History.Enforce(m.Writer, m.now, d.At)
+		return
+	case hides && m.wouldHideOthers(d):
+		concerned = m.drop(concerned, m.isHidden)
+		hides = false
+	}
+
+	due := d.Due
+	if (due == 0) || (hides != d.Hides) {
+		due = DueOf(hides, m.now)
+	}
+	if len(concerned) == 0 {
+		m.setDoubt(d.At, true, 0)
+	} else {
+		m.setDoubt(d.At, hides, due)
+	}
+}
+
+// drop gives up the entries of some copies, and returns the others.
+func (m *merge) drop(copies []int, goes func(Copy) bool) []int {
+	return slices.DeleteFunc(copies, func(i int) bool {
+		m.gone[i] = goes(m.Copies[i])
+		return m.gone[i]
+	})
+}
+
+// wouldHideOthers tells whether entries that are being served could not be told from those that a doubt hides.
+func (m *merge) wouldHideOthers(d changes.Doubt) bool {
+	// In a start of all, the others have just come from files too. They can wait a moment for this one.
+	// So can what a newcomer has brought.
+	startsAll := m.StartsAll && (d.Cause == changes.Stop) && !m.anyHas(Foreign)
+
+	for i, c := range m.Copies {
+		isUnrelated := func(file Copy) bool { return m.isHidden(file) && !file.History.IsRelatedTo(c.History) }
+		isHosts := func(file Copy) bool {
+			return m.isHidden(file) && !file.Has(Foreign) && c.History.YieldsTo(file.History)
+		}
+		mayWait := (startsAll && !slices.ContainsFunc(m.Copies, isUnrelated)) || slices.ContainsFunc(m.Copies, isHosts)
+
+		shown := (m.Judges[i] != nil) && !m.gone[i] && !m.isHidden(c)
+		if shown && (((c.History.Born < d.Before()) && !mayWait) || (c.History.LastFloor() >= d.Before())) {
 			return true
 		}
 	}
 	return false
 }
 
-// isOlderThan tells whether b was born before o. The clock cannot tell that if both have been in warm files lately.
-// Then their logs do: a branch lists all of its changes only while it is young.
-func (b *Branch) isOlderThan(o *Branch, now int64) bool {
-	seasoned := b.Entries > 0 && b.Changes.Unlisted != 0 && o.Changes.Unlisted == 0
-	return b.Born < o.Born || seasoned && b.untimed(now) && o.untimed(now)
+// isHidden tells whether a copy has come with entries that no client could read.
+func (m *merge) isHidden(c Copy) bool {
+	return c.Has(Stored) || (FadeOf(c.History, m.now).Withheld != 0)
 }
 
-// withGapsOf returns h with the gaps of a branch that are still open. gone says that nothing is left of its entries.
-func (h History) withGapsOf(b *Branch, gone bool, covered func(Term) bool) History {
-	for _, g := range b.Gaps {
-		if gone {
-			g = g.cleared()
+func (m *merge) setDoubt(at changes.Dot, hides bool, due Stamp) {
+	m.History.EditDoubts(func(d *changes.Doubt) {
+		if d.At == at {
+			d.Hides = hides
+			d.Due = due
 		}
-		if !covered(g.Holder) && (g.Due != 0 || g.Holder.Process != 0) {
-			h = h.adding(g)
-		}
-	}
-	return h
+	})
 }
 
-// inherit carries over what later merges need to know of a branch.
-func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
-	for _, o := range b.Handovers {
-		// What stayed behind then is judged by later changes only, and would escape an earlier one.
-		switch i := slices.IndexFunc(h.Handovers, func(k Handover) bool { return k.Process == o.Process }); {
-		case f.earliest != 0 && f.earliest <= o.At:
-		case i < 0:
-			h.Handovers = append(h.Handovers, o)
-		default:
-			h.Handovers[i].Kept = h.Handovers[i].Kept && o.Kept
-		}
-	}
-	h.Voided = joinVoided(h.Voided, b.Voided)
-	if f.Drop {
-		return
-	}
-	if b.Restored != 0 {
-		h.Restored, h.Saved = max(h.Restored, b.Restored), max(h.Saved, b.timed()-1)
-	}
-	h.Born = min(h.Born, b.Born)
-	h.Unverified = h.Unverified.join(b.Unverified)
-	for _, t := range b.Given {
-		// A branch that covers the term and stayed behind itself lacks what its next owner changed.
-		rejoined := func(o Branch) bool { return o.Covers(t.Term) && len(o.Given) == 0 }
-		// The next owner knows nothing of a branch that ran beside, so all of its changes count there.
-		beside := func(o Branch) bool { return len(o.Given) == 0 && o.usedBefore(t.At) }
-		if !slices.ContainsFunc(branches, rejoined) && !slices.ContainsFunc(branches, beside) {
-			h.Given = append(h.Given, t)
+// applyPurges removes from entries in doubt what an operator has purged: the record of that may have vanished.
+func (m *merge) applyPurges() {
+	for _, p := range m.Purges {
+		missed := func(c Copy) bool { return (c.Entries > 0) && (c.History.Born < p.Stamp) }
+		if slices.ContainsFunc(m.Copies, missed) && (m.History.LastRemoval(p.Scope) < p.Stamp) {
+			m.History.Remove(m.Writer, m.now, p.Scope, p.Stamp)
 		}
 	}
 }
 
-// noteMixing marks the handovers of h, which Merge has made, that entries from elsewhere join.
-func (h *History) noteMixing(branches []Branch, results []Result) {
-	for i := range branches {
-		if results[i].Drop {
-			continue
-		}
-		for j, o := range h.Handovers {
-			h.Handovers[j].Mixed = o.Mixed || !branches[i].comesFrom(o.Term)
+// applyFlushes empties a slot that arrives from a node which the owner's flush has yet to reach. It reports whether it has.
+// Followers have no say: their owner may have had the flush, and the writes since would go for nothing.
+func (m *merge) applyFlushes() (applied bool) {
+	for _, f := range m.Flushes {
+		missed := func(c Copy) bool { return c.Has(Served) && !c.Has(Foreign) && (c.Entries > 0) }
+		if slices.ContainsFunc(m.Copies, missed) && (m.History.LastRemoval(f.Scope) < f.Stamp-m.FlushWithin) {
+			m.History.Remove(m.Writer, m.now, f.Scope, f.Stamp)
+			applied = true
 		}
 	}
+	return applied
 }
 
-// doubting returns h with the gaps that put the entries of a branch in doubt.
-func (h History) doubting(b *Branch, f *Result, branches []Branch, now int64) History {
-	due := now + FadeFor.Milliseconds()
-	if f.Unsure {
-		h = h.adding(Gap{At: min(now, f.soundFrom(b)), Due: due})
-		f.Rules.add(RuleUnlistedFades)
-	}
-	for _, g := range h.Gaps {
-		if !b.predates(g, now) || b.followsLoss(g.Holder.Process, branches) {
-			continue
+// noteOrigin describes the entries that stay.
+func (m *merge) noteOrigin() {
+	h := m.History
+	h.Born = h.Position().Newest()
+	public := Stamp(math.MaxInt64)
+	for i, c := range m.Copies {
+		if m.Judges[i] != nil {
+			h.Born = min(h.Born, c.History.Born)
 		}
-		g.Due, g.Mixed, f.Unsure = due, g.Copied, true
-		if b.Withheld(0) != 0 || b.isLeftOver() {
-			g.At, g.Withheld = max(g.At, b.lastWithheldWrite()+1), true
-			f.Rules.add(RuleGapWithholds)
-		} else {
-			f.Rules.add(RuleGapFades)
-		}
-		h = h.adding(g)
-	}
-	return h
-}
 
-// lastWithheldWrite is the latest write in the log of b that is not served; 0 if there is none. A gap has
-// to withhold it even if a wrong clock makes it seem later. Going further would hide the entries of other branches.
-func (b *Branch) lastWithheldWrite() (last int64) {
-	before := b.Withheld(0)
-	for _, c := range b.Changes.Keys {
-		if c.Written < before {
-			last = max(last, c.Written)
+		h.Private = max(h.Private, c.History.Private)
+		if (c.History.Private == 0) && ((c.History.Len() > 0) || (c.History.LastFloor() > 0)) {
+			public = min(public, c.History.Writer.Since)
 		}
 	}
-	return last
-}
-
-// predates tells whether b may have entries that the vanished holder of a gap has changed.
-func (b *Branch) predates(g Gap, now int64) bool {
-	if own := b.gapOf(g.Holder.Process); g.Holder.Process == 0 || own >= 0 {
-		// The holder may have gone on after this side lost it.
-		return g.Holder.Process != 0 && b.Born <= g.At && b.Gaps[own].At+clearlyLater < g.At
-	}
-	return b.Born <= g.At || b.untimed(now) && !b.sawEnd(g.Holder.Process)
-}
-
-// termsOf joins the terms of branches so that the latest of each are kept longest.
-func termsOf(branches []Branch, handovers []Handover) []Term {
-	if len(branches) == 1 {
-		return branches[0].Terms
-	}
-	h := History{Handovers: handovers}
-	for back := MaxTerms; back > 0; back-- {
-		for i := range branches {
-			if terms := branches[i].Terms; len(terms) >= back {
-				h = h.HeldBy(terms[len(terms)-back])
-			}
-		}
-	}
-	return h.Terms
+	h.Private = min(h.Private, public)
 }

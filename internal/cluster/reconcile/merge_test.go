@@ -1,190 +1,258 @@
 package reconcile
 
 import (
-	"slices"
-	"strings"
 	"testing"
 
-	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
-// TestMerge: at time 100, an old branch of process 1 meets a young one of process 2, which was
-// opened in its place at time 50.
-func TestMerge(t *testing.T) {
-	changed := func(at int64) []engine.Change { return []engine.Change{{Fingerprint: 7, At: at, Written: at}} }
-	for _, tc := range []struct {
-		name string
-		edit func(old, young *Branch)
-		want string // the results of both for the keys 7 and 8, and whether the slot fades
-	}{
-		{"nothing was changed", func(_, _ *Branch) {}, "78 78"},
-		{"one side changed a key", func(_, y *Branch) { y.Changes.Keys = changed(60) }, "-8 78"},
-		{"both did", func(o, y *Branch) { o.Changes.Keys, y.Changes.Keys = changed(55), changed(60) }, "-8 -8"},
-		{"changes from before the split do not count", func(o, _ *Branch) { o.Changes = engine.Changes{Keys: changed(49), Unlisted: 49, Flushed: 49} }, "78 78"},
-		{"one clearly later, from scratch", func(o, y *Branch) {
-			o.Changes.Keys, y.Changes.Keys = changed(61+clearlyLater), changed(60)
-			o.Changes.Keys[0].Blind = true
-		}, "78 -8"},
-		{"one clearly later, from its old value", func(o, y *Branch) { o.Changes.Keys, y.Changes.Keys = changed(61+clearlyLater), changed(60) }, "-8 -8"},
-		{"the stand-in has restarted with its clock far ahead", func(o, y *Branch) {
-			o.Born, y.Born, y.Gaps[0].At, y.Restored, y.Changes.Keys = 40, 10, 10, 90, changed(20)
-		}, "-8 78"},
-		{"a flush", func(_, y *Branch) { y.Changes.Flushed = 60 }, "-- 78"},
-		{"one that has not reached a branch's holder spares later writes", func(o, _ *Branch) { o.Overtaken, o.Changes.Keys = 30, setAt(7, 40) }, "7- 78"},
-		{"the log overflowed", func(_, y *Branch) { y.Changes = engine.Changes{Keys: changed(60), Unlisted: 70} }, "-8 78 fades"},
-		{"a restart yields no old value", func(o, y *Branch) { o.Stored, y.Changes.Unlisted = true, 70 }, "-- 78"},
-		{"a stray node does not make a busy cluster fade", func(o, _ *Branch) { o.Changes.Unlisted = 70 }, "78 --"},
-		{"unless it holds more", func(o, y *Branch) { o.Changes.Unlisted, y.Entries = 70, 99 }, "78 78 fades"},
-		{"a holder crashed in between", func(_, y *Branch) { y.Gaps[0].Holder.Process = 3 }, "78 78 fades"},
-		{"which had held the old one earlier", func(o, y *Branch) { o.Terms, y.Gaps[0].Holder = []Term{{3, 1}, {1, 5}}, Term{3, 2} }, "78 78 fades"},
-		{"both miss a holder that went on for one", func(o, y *Branch) {
-			o.Gaps, y.Gaps = []Gap{{Holder: Term{3, 1}, At: 1}}, []Gap{{Holder: Term{3, 1}, At: 2 + clearlyLater}}
-		}, "78 78 fades"},
-		{"an empty branch has nothing to doubt", func(o, y *Branch) { o.Entries, y.Changes.Unlisted, y.Gaps[0].Holder.Process = 0, 70, 3 }, "-- 78"},
-		{"copies give way to their original", func(_, y *Branch) { y.History, y.Changes.Keys = Copies(Term{1, 4}, 50), changed(60) }, "-8 7-"},
-		{"copies among other entries go by the original's complete log", func(o, y *Branch) {
-			y.History, y.Changes.Unlisted, o.Changes.Keys, o.Entries = Copies(Term{1, 4}, 50), 60, changed(40), 0
-		}, "-- -8"},
-		{"and fade if it has none", func(o, y *Branch) {
-			y.History, y.Changes.Unlisted, o.Changes.Unlisted, o.Entries = Copies(Term{1, 4}, 50), 60, 40, 0
-		}, "-- 78 fades"},
-		{"an old change in a file spares what clients have made of a copy's copy", func(o, y *Branch) {
-			y.History, y.Changes.Keys, o.Stored, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), changed(60), true, 0, changed(40)
-		}, "-- 78 fades"},
-		{"also if that was before a restart", func(o, y *Branch) {
-			y.History, y.Changes.Keys, o.Stored, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), changed(60), true, 0, changed(40)
-			y.Restored, y.After, o.Filed = 70, []uint64{1}, Filed{&Ending{Process: 1}, 45}
-		}, "-- 78 fades"},
-		{"a stand-in keeps no values from a twin that may have missed a delete", func(_, y *Branch) {
-			y.Linked, y.Changes.Keys = true, changed(60)
-		}, "-8 7-"},
-		{"unless the holder had stopped among its members", func(o, y *Branch) {
-			y.Linked, o.Stored, o.Roster = true, true, &Roster{Last: Stop{Process: 1, Quiet: true}}
-		}, "78 78"},
-		{"copies without it fade", func(o, y *Branch) { y.History, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), 0, changed(40) }, "-- -8 fades"},
+const (
+	second Stamp = 1_000_000
+	merged       = 100 * second
+
+	// Each copy with entries has these keys.
+	keys = "ab"
+)
+
+// opened returns the History of a process that opens a slot at a stamp, with some copies.
+func opened(process uint64, at Stamp, from ...Copy) *changes.History {
+	return Merge(meetingOf(changes.Writer{Process: process, Since: at}, from)).History
+}
+
+func meetingOf(w changes.Writer, copies []Copy) *Meeting {
+	return &Meeting{Writer: w, Copies: copies, FlushWithin: 5 * second,
+		Runs: func(uint64) bool { return false }, Cleared: func(changes.Doubt) bool { return false }}
+}
+
+func copyOf(h *changes.History, marks Marks) Copy { return Copy{History: h, Entries: 2, Marks: marks} }
+
+// noting returns h after one more change of its owner.
+func noting(h *changes.History, at Stamp, key byte, kind changes.Kind) *changes.History {
+	h = h.Clone()
+	h.Note(h.Writer, at, changes.Record{Key: uint64(key), Kind: kind})
+
+	return h
+}
+
+func trimmed(h *changes.History) *changes.History {
+	h = h.Clone()
+	h.Trim(h.Position())
+
+	return h
+}
+
+// staying returns the keys that a Judge spares.
+func staying(judge *changes.Judge) (spared string) {
+	for _, key := range keys {
+		if (judge != nil) && !judge.Verdict(uint64(key), func(changes.Scope) bool { return true }).Outdated {
+			spared += string(key)
+		}
+	}
+
+	return spared
+}
+
+// fate is what the doubts of a merged slot do to its entries.
+type fate string
+
+const (
+	served   fate = ""
+	fading   fate = "fade"
+	withheld fate = "are withheld"
+)
+
+type mergeCase struct {
+	name   string
+	copies []Copy
+	edit   func(*Meeting)
+	stay   []string // of each copy
+	fate   fate
+}
+
+func (tc mergeCase) run(t *testing.T) Outcome {
+	t.Helper()
+
+	var before []*changes.History
+	for _, c := range tc.copies {
+		before = append(before, c.History.Clone())
+	}
+
+	m := meetingOf(changes.Writer{Process: 9, Since: merged}, tc.copies)
+	if tc.edit != nil {
+		tc.edit(m)
+	}
+	got := Merge(m)
+
+	for i, want := range tc.stay {
+		if stay := staying(got.Judges[i]); stay != want {
+			t.Errorf("%s: of copy %d the keys %q stay, want %q", tc.name, i, stay, want)
+		}
+		if !tc.copies[i].History.Equal(before[i]) {
+			t.Errorf("%s: the History of copy %d was changed, which other slots share", tc.name, i)
+		}
+	}
+	if f := fateOf(got.History); f != tc.fate {
+		t.Errorf("%s: the entries %q, want %q", tc.name, f, tc.fate)
+	}
+	if _, err := Decode((&Report{Copies: []Copy{{History: got.History}}}).Encode()); err != nil {
+		t.Errorf("%s: the result cannot be sent: %v", tc.name, err)
+	}
+
+	return got
+}
+
+func fateOf(h *changes.History) fate {
+	switch f := FadeOf(h, merged); {
+	case f.Withheld != 0:
+		return withheld
+	case f.Due != 0:
+		return fading
+	}
+
+	return served
+}
+
+// first is the History of process 1, which has set both keys long ago.
+func first() *changes.History {
+	return trimmed(noting(noting(opened(1, second), 2*second, 'a', changes.Set), 2*second, 'b', changes.Set))
+}
+
+// after returns that of a process which has got the slot from process 1.
+func after(process uint64) *changes.History {
+	return opened(process, 10*second, copyOf(first(), Served|Live))
+}
+
+func TestAnEntryGoesOnlyForAChangeThatItsCopyHasMissed(t *testing.T) {
+	const live = Served | Live
+	deletedA := noting(after(2), 20*second, 'a', changes.Changed)
+	setA := func(at Stamp) Copy { return copyOf(noting(after(3), at, 'a', changes.Set), live) }
+	overflowed := trimmed(noting(after(3), 20*second, 'b', changes.Changed))
+	standIn := trimmed(noting(opened(3, 50*second), 60*second, 'a', changes.Set))
+
+	for _, tc := range []mergeCase{
+		{name: "a handover", copies: []Copy{copyOf(first(), live)}, stay: []string{"ab"}},
+		{name: "a follower that is behind", copies: []Copy{copyOf(after(2), Informed), copyOf(deletedA, live)}, stay: []string{"b", "ab"}},
+		{name: "a loan", copies: []Copy{copyOf(first(), Served|Passed|Lent), copyOf(deletedA, live)}, stay: []string{"b", "ab"}},
+		{name: "a loan behind a floor", copies: []Copy{copyOf(first(), Served|Passed|Lent), copyOf(overflowed, live)}, stay: []string{"", "ab"}},
+		{name: "a copy without entries still judges", copies: []Copy{copyOf(first(), live), {History: deletedA, Marks: live}}, stay: []string{"b", ""}},
+		{name: "a split with a later write", copies: []Copy{setA(22 * second), copyOf(deletedA, live)}, stay: []string{"ab", "b"}},
+		{name: "a split with changes at once", copies: []Copy{setA(21 * second), copyOf(deletedA, live)}, stay: []string{"b", "b"}},
+		{name: "both sides have overflowed", copies: []Copy{copyOf(trimmed(deletedA), live), {History: overflowed, Entries: 3, Marks: live}},
+			stay: []string{"", "ab"}, fate: fading},
+		{name: "a file is never the side that fades", copies: []Copy{{History: overflowed, Entries: 3, Marks: Served | Stored}, copyOf(trimmed(deletedA), live)},
+			stay: []string{"", "ab"}, fate: fading},
+		{name: "a stand-in is younger than a file's floor", copies: []Copy{copyOf(first(), Served|Stored), copyOf(standIn, live)}, stay: []string{"", "ab"}},
 	} {
-		both := []Branch{
-			{History: History{Born: 1, Terms: []Term{{1, 5}}}, Entries: 9},
-			{History: History{Born: 50, Terms: []Term{{2, 5}}, Gaps: []Gap{{Holder: Term{1, 4}, At: 50}}}, Entries: 2},
-		}
-		tc.edit(&both[0], &both[1])
-		for turn := range 2 { // the order does not matter
-			h, results := Merge(100, both, nil)
-			var words []string
-			for _, f := range []Result{results[turn], results[1-turn]} {
-				words = append(words, strings.Map(func(key rune) rune {
-					if f.Drop || f.Rejects(0, uint32(key-'0')) {
-						return '-'
-					}
-					return key
-				}, "78"))
-			}
-			if f, ok := h.Fade(); ok && f.Due <= 100+FadeFor.Milliseconds() {
-				words = append(words, "fades")
-			}
-			if got := strings.Join(words, " "); got != tc.want {
-				t.Errorf("%s: %q, want %q", tc.name, got, tc.want)
-			}
-			slices.Reverse(both)
+		tc.run(t)
+	}
+}
+
+func TestWhatIsLeftOfAVanishedOwner(t *testing.T) {
+	lost := func(m *Meeting) { m.Lost = []changes.Writer{{Process: 2, Since: 10 * second}} }
+	also := func(more func(*Meeting)) func(*Meeting) {
+		return func(m *Meeting) {
+			lost(m)
+			more(m)
 		}
 	}
-}
+	fadeCopies := also(func(m *Meeting) { m.FadeCopies = true })
+	file := copyOf(first(), Served|Stored)
 
-// TestHistoryIsBounded: however many holders come and vanish, the first deadline stands.
-func TestHistoryIsBounded(t *testing.T) {
-	var h History
-	for p := range uint64(100) {
-		h = h.HeldBy(Term{p + 1, 1}).With(Gap{Holder: Term{p + 500, 1}, At: int64(p), Due: int64(p) + 1000})
-	}
-	if f, _ := h.Fade(); len(h.Terms) != MaxTerms || len(h.Gaps) > maxGaps || f.Due != 1000 || f.Before != 99 {
-		t.Errorf("%+v, %+v", h, f)
-	}
-	h = h.Faded()
-	if h.Born != 99 || slices.ContainsFunc(h.Gaps, func(g Gap) bool { return g.Due != 0 }) {
-		t.Errorf("after fading: %+v", h)
-	}
-}
-
-// TestSecondIncidentEmptiedAFadingSlot: what was refilled gets ten minutes of its own.
-func TestSecondIncidentEmptiedAFadingSlot(t *testing.T) {
-	h := History{}.With(Gap{At: 1, Due: 600_000}).With(Gap{At: 590_000, Due: 1_180_000})
-	for _, want := range h.Gaps {
-		if f, _ := h.Fade(); f.Before != want.At || f.Due != want.Due {
-			t.Errorf("%+v, want %+v", f, want)
-		}
-		h = h.Faded()
-	}
-}
-
-// TestFifthGapLetOldValuesBeServed: the gaps of a file must not push out one that it has yet to be judged by.
-func TestFifthGapLetOldValuesBeServed(t *testing.T) {
-	file := Branch{History: History{Born: 1}, Entries: 2, Stored: true}
-	for process := range uint64(maxGaps) {
-		file.Gaps = append(file.Gaps, Gap{Holder: Term{process + 1, 1}, At: 10, Due: 9000, Withheld: true})
-	}
-	standIn := Branch{History: History{Born: 50, Gaps: []Gap{{Holder: Term{9, 1}, At: 50}}}, Live: true}
-	if h, _ := Merge(100, []Branch{standIn, file}, nil); h.Withheld(100) != 50 || len(h.Gaps) != maxGaps {
-		t.Errorf("%+v", h)
-	}
-}
-
-// TestGiversChangesRemovedTheirOwnWrites: process 1 wrote key 7 and handed the slot to 2, which saved without
-// acknowledging it. So the log of 1 has also gone to 3, where a client has changed key 8.
-func TestGiversChangesRemovedTheirOwnWrites(t *testing.T) {
-	for ask, want := range map[uint64]string{9: "7", 10: ""} {
-		file := Branch{History: History{Born: 10, Terms: []Term{{1, 9}, Final(2)}, Handovers: []Handover{{Term: Term{1, 9}, At: 51}}},
-			Entries: 2, Changes: engine.Changes{Keys: append(setAt(7, 41), setAt(8, 41)...)}}
-		standIn := Branch{History: History{Born: 10, Terms: []Term{{1, ask}, {3, 1}}, Handovers: []Handover{{Term: Term{1, ask}, At: 50}}},
-			Changes: engine.Changes{Keys: append(setAt(7, 40), setAt(8, 60)...)}}
-		if _, results := Merge(100, []Branch{file, standIn}, nil); kept(results[0]) != want {
-			t.Errorf("from term %d of the giver: %q stay, want %q", ask, kept(results[0]), want)
+	for _, tc := range []struct {
+		mergeCase
+		vanished uint64
+		tookOver bool
+	}{
+		{mergeCase{"its follower takes over", []Copy{copyOf(after(2), Informed)}, lost, []string{"ab"}, served}, 2, true},
+		{mergeCase{"or fades", []Copy{copyOf(after(2), Informed)}, fadeCopies, []string{"ab"}, fading}, 2, true},
+		{mergeCase{"unless it is sealed", []Copy{copyOf(after(2), Informed|Sealed)}, fadeCopies, []string{"ab"}, served}, 2, false},
+		{mergeCase{"a giver that was to follow it", []Copy{copyOf(first(), Served|Passed|Informed)}, lost, []string{"ab"}, served}, 2, true},
+		{mergeCase{"a leftover goes", []Copy{copyOf(first(), Served|Passed)}, lost, []string{""}, served}, 2, false},
+		{mergeCase{"a file is withheld", []Copy{file}, lost, []string{"ab"}, withheld}, 2, false},
+		{mergeCase{"or is shown", []Copy{file}, also(func(m *Meeting) { m.ShowsFiles = true }), []string{"ab"}, fading}, 2, false},
+		{mergeCase{"its own file ends the wait", []Copy{file, copyOf(after(2), Served|Stored)}, lost, []string{"ab", "ab"}, served}, 0, false},
+		{mergeCase{"an owner has served on", []Copy{copyOf(first(), Served|Live)}, lost, []string{"ab"}, served}, 0, false},
+		{mergeCase{"but may have been away", []Copy{copyOf(first(), Served|Live)}, also(func(m *Meeting) { m.Rechecking = true }), []string{"ab"}, fading}, 2, false},
+	} {
+		if got := tc.run(t); (got.Vanished != tc.vanished) || (got.TookOver != tc.tookOver) {
+			t.Errorf("%s: process %d has vanished, and followers took over: %v", tc.name, got.Vanished, got.TookOver)
 		}
 	}
 }
 
-// TestManyHandoversForgotAFile: the entries that process 1 has kept are judged by the changes since its handover.
-func TestManyHandoversForgotAFile(t *testing.T) {
-	h := History{}.HeldBy(Term{1, 1}).HandedOver(Handover{Term: Term{1, 1}, At: 10, Kept: true})
-	file := Branch{History: h.LeftOver(10)}
-	for process := uint64(2); process < 4*MaxTerms; process++ {
-		h = h.HeldBy(Term{process, 1}).HandedOver(Handover{Term: Term{process, 1}, At: 20, Kept: true}).FilesBack([]uint64{process})
-	}
-	if at, behind := file.leftBehindBy(&Branch{History: h}); !behind || at != 10 || len(h.Terms) > MaxTerms || len(h.Handovers) > maxHandovers {
-		t.Errorf("%+v", h)
+func TestAnUnverifiedFileNeverHidesWhatIsBeingServed(t *testing.T) {
+	h := first()
+	h.Suspect(changes.Writer{Process: 7, Since: 5 * second}, 5*second, changes.Doubt{Hides: true, Cause: changes.Stop, Of: 1, Due: DueOf(true, merged)})
+	file := copyOf(h, Served|Stored)
+	verified := func(m *Meeting) { m.Cleared = func(d changes.Doubt) bool { return d.Of == 1 } }
+
+	for _, tc := range []mergeCase{
+		{"alone", []Copy{file}, nil, []string{"ab"}, withheld},
+		{"verified", []Copy{file}, verified, []string{"ab"}, served},
+		{"beside younger entries", []Copy{file, copyOf(opened(2, 50*second), Served|Live)}, nil, []string{"ab", "ab"}, withheld},
+		{"beside entries that are as old", []Copy{file, copyOf(after(2), Served|Live)}, nil, []string{"", "ab"}, served},
+	} {
+		tc.run(t)
 	}
 }
 
-// TestOldValueStayedBesideCopies: process 1 wrote key 7 in a split and saved. Its copies took over, and have
-// met the other side, where the key had been written before.
-func TestOldValueStayedBesideCopies(t *testing.T) {
-	copies := Branch{History: Copies(Term{1, 1}, 60).HeldBy(Term{2, 1}), Entries: 2}
-	otherSide := Branch{History: History{Born: 10}, Entries: 2, Changes: engine.Changes{Keys: setAt(7, 40)}}
-	h, _ := Merge(70, []Branch{copies, otherSide}, nil)
-	file := Branch{History: History{Born: 30, Terms: []Term{Final(1)}}, Stored: true, Changes: engine.Changes{Keys: setAt(7, 50)},
-		Roster: &Roster{Last: Stop{Process: 1, Members: []uint64{2}, Quiet: true}}}
-	if _, results := Merge(100, []Branch{{History: h, Entries: 2, Changes: otherSide.Changes}, file}, nil); kept(results[0]) != "8" {
-		t.Errorf("%q stay", kept(results[0]))
+func TestAFlushOvertakesASlotWhoseGiverHasNotHadIt(t *testing.T) {
+	flushed := func(m *Meeting) { m.Flushes = []changes.Removal{{Stamp: merged - second}} }
+	hadIt := first()
+	hadIt.Flush(hadIt.Writer, merged-2*second, changes.Everything)
+
+	for _, tc := range []mergeCase{
+		{"the giver has not had it", []Copy{copyOf(first(), Served|Live)}, flushed, []string{""}, served},
+		{"a later write stays", []Copy{copyOf(noting(first(), merged-second, 'a', changes.Set), Served|Live)}, flushed, []string{"a"}, served},
+		{"the giver has had it", []Copy{copyOf(hadIt, Served|Live)}, flushed, []string{"ab"}, served},
+		{"a follower has no say", []Copy{copyOf(first(), Informed)}, flushed, []string{"ab"}, served},
+	} {
+		tc.run(t)
 	}
 }
 
-// TestLeftOverEntriesOutlivedTheirTaker: process 2 has vanished with the changes that it made after the handover.
-func TestLeftOverEntriesOutlivedTheirTaker(t *testing.T) {
-	left := Branch{History: History{Born: 1, Terms: []Term{{1, 5}}}.LeftOver(50), Entries: 2}
-	if h, _ := Merge(100, []Branch{left}, []Term{{2, 1}}); h.Withheld(100) != 100 {
-		t.Errorf("%+v", h)
+func TestAPurgeReachesEntriesInDoubt(t *testing.T) {
+	purged := func(m *Meeting) {
+		m.Lost = []changes.Writer{{Process: 2, Since: 10 * second}}
+		m.Purges = []changes.Removal{{Scope: "p:", Stamp: 50 * second}}
 	}
+
+	mergeCase{"a file", []Copy{copyOf(first(), Served|Stored)}, purged, []string{""}, withheld}.run(t)
 }
 
-// TestOldFileHidWritesAfterACrash: the file waits for process 3, which vanished at 50. Its own writes must
-// be withheld whatever their times, and no others.
-func TestOldFileHidWritesAfterACrash(t *testing.T) {
-	for written, want := range map[int64]int64{20: 50, 60: 61} {
-		file := Branch{History: History{Born: 1}.Resumed(1, 80, 90), Entries: 2, Stored: true, Changes: engine.Changes{Keys: setAt(7, written)}}
-		standIn := Branch{History: History{Born: 50, Gaps: []Gap{{Holder: Term{3, 1}, At: 50}}}, Entries: 2}
-		h, _ := Merge(100, []Branch{file, standIn}, nil)
-		h, _ = h.Verified(new(Roster), 100)
-		if h.Withheld(100) != want {
-			t.Errorf("written at %d: %+v", written, h)
+func TestFlushOfOneDatabaseSparesOthersAndLaterWrites(t *testing.T) {
+	away := noting(first(), 30*second, 'b', changes.Set)
+	flushed := after(2)
+	flushed.Flush(flushed.Writer, 20*second, "1")
+
+	copies := []Copy{copyOf(away, Served|Live), copyOf(flushed, Served|Live)}
+	judge := Merge(meetingOf(changes.Writer{Process: 9, Since: merged}, copies)).Judges[0]
+
+	for _, tc := range []struct {
+		db   changes.Scope
+		key  uint64
+		goes bool
+	}{{"1", 'a', true}, {"1", 'b', false}, {"0", 'a', false}} {
+		if got := judge.Verdict(tc.key, func(s changes.Scope) bool { return s == tc.db }); got.Outdated != tc.goes {
+			t.Errorf("key %c of database %s has the verdict %+v", tc.key, tc.db, got)
 		}
+	}
+}
+
+func TestAFileThatAwaitsAReplacedOwnerPutsNoLiveEntryInDoubt(t *testing.T) {
+	follower := copyOf(after(2), Informed)
+	live := copyOf(opened(3, 50*second, follower), Served|Live)
+
+	// It has followed the owner a little further.
+	h := noting(after(2), 20*second, 'c', changes.Set)
+	h.Await(changes.Writer{Process: 2, Since: 20*second + 1})
+	h.End(21 * second)
+	file := copyOf(h, Stored|Passed)
+
+	for _, tc := range []mergeCase{
+		{"followers take over as they are", []Copy{live, file}, nil, []string{"ab", "ab"}, served},
+		{"followers fade", []Copy{live, file}, func(m *Meeting) { m.FadeCopies = true }, []string{"ab", ""}, fading},
+	} {
+		tc.run(t)
 	}
 }

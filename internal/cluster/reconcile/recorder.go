@@ -16,9 +16,9 @@ const (
 	diedFor = int64(time.Hour / time.Millisecond)
 	// leftFor is for one that left in good order: it may start again, at first alone.
 	leftFor = int64(10 * time.Minute / time.Millisecond)
-	// linger follows the last return, and the moves after it: branches are merged by then.
+	// linger follows the last return, and the moves after it: copies are merged by then.
 	linger = int64(30 * time.Second / time.Millisecond)
-	// claimedWithin is for slots whose giver has kept a reserve. As a rule its stream begins within milliseconds.
+	// claimedWithin is for slots that move. As a rule their holders follow the new owner within milliseconds.
 	claimedWithin = int64(5 * time.Second / time.Millisecond)
 	// recent is what a full log keeps when it makes room for a new absence.
 	recent = int64(time.Minute / time.Millisecond)
@@ -47,7 +47,7 @@ type Log interface {
 	TrimChanges(before int64)
 }
 
-// Recorder has changed keys listed while another branch may exist: while a member is
+// Recorder has changed keys listed while another copy may exist: while a member is
 // suspected or absent, or this node serves alone. If it errs, entries fade that could have
 // stayed; none is wrongly trusted. It is not safe for concurrent use.
 type Recorder struct {
@@ -64,7 +64,7 @@ type Recorder struct {
 	suspect bool
 	doubts  bool  // some slot fades
 	loan    int64 // until when a node may keep entries that it has lent to this one
-	claims  int64 // until when a reserve may wait for this node's claim
+	claims  int64 // see Claim
 	until   int64 // the end of lingering
 	trimmed int64
 	// founding says that nothing but its start without seeds has made this node list changes. The bound of a lone
@@ -126,7 +126,7 @@ func (r *Recorder) Members(members map[topology.NodeID]bool) {
 	})
 	r.met = r.met || len(members) > 1
 	for id, owns := range members {
-		if owns { // a node that is still joining has not brought its branches yet
+		if owns { // a node that is still joining has not brought its copies yet
 			delete(r.absent, id)
 		}
 		// Nodes that start together may meet before any has slots. They have found no cluster either.
@@ -173,7 +173,12 @@ func (r *Recorder) AwaitSaver(id topology.NodeID, wait time.Duration) {
 }
 
 // Absent returns the nodes that are waited for, and until when.
-func (r *Recorder) Absent() map[topology.NodeID]int64 { return maps.Clone(r.absent) }
+func (r *Recorder) Absent() (all []Absence) {
+	for id, until := range r.absent {
+		all = append(all, Absence{id, until})
+	}
+	return all
+}
 
 // Suspect says whether any member is suspected, or is leaving. The other side of a cut may give
 // up on this node before this node gives up on it, and a member that leaves may keep entries.
@@ -206,8 +211,8 @@ func (r *Recorder) Borrow() {
 	r.loan = now + leftFor
 }
 
-// Claim has changes listed for a few seconds after slots have arrived. An import lists only while it lasts, and a
-// stream knows what its copies lack only once it has begun. A reserve that took over in between would undo deletes.
+// Claim has changes listed for a few seconds while slots come or go. The holders of their copies are between two
+// streams then, and the next owner has to know what each of them lacks.
 func (r *Recorder) Claim() {
 	r.claims = r.log.Now() + claimedWithin
 	r.log.ListChanges(true)
@@ -222,16 +227,13 @@ func (r *Recorder) Moving() {
 }
 
 // Lighten precedes the handover of all keys at once. Their list goes along, and a full node evicts to copy it, at both ends.
-// So a long one is given up if no branch is left that it would have to judge.
+// So a long one is given up if no copy is left that it would have to judge.
 func (r *Recorder) Lighten() {
 	now := r.log.Now()
 	if keys, _, _ := r.log.Listed(); (keys > lightList) && (len(r.absent) == 0) && !r.doubts {
 		r.log.TrimChanges(now)
 	}
 }
-
-// Expects reports whether another branch may yet turn up, or has just done so.
-func (r *Recorder) Expects() bool { return r.log.Now() < r.until }
 
 // Settled reports whether no member is missing or suspected, and nothing fades.
 func (r *Recorder) Settled() bool { return r.met && !r.suspect && !r.doubts && len(r.absent) == 0 }

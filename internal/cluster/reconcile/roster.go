@@ -36,11 +36,10 @@ type Stop struct {
 	// Together says that the members stopped with it, by one order. Then a majority of them will do for
 	// their own entries, since any other majority that has run meanwhile shares a node with it.
 	Together bool
-	Quiet    bool  // it suspected no member, so none had taken its slots over yet
 	Back     int64 // when its file was opened; in Roster.Last, 0 once a member has witnessed the restart
 	// Carrier is a later process that knew of this stop, and has stopped before it was verified. Its members
 	// may have gone on with what the file knew, so the two are verified together. Or it has opened the
-	// file, and had not passed all of its branches on when it was last heard. 0: there is none.
+	// file, and had not passed all of its copies on when it was last heard. 0: there is none.
 	Carrier uint64
 }
 
@@ -50,12 +49,7 @@ type Roster struct {
 	Open         []Stop   // stops that are not verified yet
 	ClusterNodes []uint64 // nodes that have been in this cluster and were missed, and this node
 	Last         Stop     // of this node's previous process; zero if it left no file
-	// Reached are the members that Last did not suspect, if it was not Quiet. A quiet one that had just taken
-	// members for dead has its own process here, and after that the other members.
-	Reached []uint64
-	Cluster Cluster
-	// Departures are the latest that this process has seen or heard of.
-	Departures []Departure
+	Cluster      Cluster
 	// Quorate are the open stops whose entries are served because a majority is back. They stay open, since a file that
 	// is missing may have what was changed after an earlier stop. Each process finds them by itself.
 	Quorate []uint64
@@ -96,10 +90,10 @@ func (r Roster) Hearing(o *Roster) *Roster {
 			r.Open = append(r.Open, s)
 		}
 	}
-	return r.WithEnded(o.Ended...).WithDepartures(o.Departures...)
+	return r.WithEnded(o.Ended...)
 }
 
-// CarriedBy returns r as its process tells it while branches of its file are neither served nor exported.
+// CarriedBy returns r as its process tells it while copies of its file are neither served nor exported.
 // That concerns the earlier stops which have come with the file too.
 func (r Roster) CarriedBy(process uint64) *Roster {
 	r.Open = slices.Clone(r.Open)
@@ -152,9 +146,7 @@ func (r *Roster) WithholdsAny() bool {
 func (r Roster) Stopping(s Stop) *Roster {
 	s.SeenEnded = latest(r.Ended, maxSeenEnded)
 	s.Members = latest(s.Members, maxMembers)
-	// What it has only heard may be withdrawn while it is stopped.
-	seen := slices.DeleteFunc(slices.Clone(r.Departures), func(d Departure) bool { return d.SeenBy != s.Process })
-	return &Roster{Open: r.Open, ClusterNodes: r.ClusterNodes, Last: s, Cluster: r.Cluster, Departures: seen}
+	return &Roster{Open: r.Open, ClusterNodes: r.ClusterNodes, Last: s, Cluster: r.Cluster}
 }
 
 // Resuming returns the roster with which the next process begins, at a time on its clock.
@@ -184,7 +176,7 @@ func (r Roster) Unbroken() *Roster {
 
 // Verify returns r without the stops that need no waiting any more. A stop is verified at once
 // if witness names one of its members. The others are only looked at if complete is true: the
-// caller has merged the branches of every process that r has heard of.
+// caller has merged the copies of every process that r has heard of.
 func (r *Roster) Verify(now int64, witness func(Stop) bool, complete bool) *Roster {
 	r = r.withoutVerified(now, witness, complete)
 	if !complete {
@@ -241,17 +233,17 @@ func (r *Roster) withoutVerified(now int64, witness func(Stop) bool, complete bo
 	return &next
 }
 
-// Witnessed returns the processes whose stops own awaits, and in whose place branches of the
-// inventory were opened. Such a branch comes from a witness, even if members have restarted since
+// Witnessed returns the processes whose stops own awaits, and in whose place copies of the
+// report were served. Such a copy comes from a witness, even if members have restarted since
 // in too quick a succession to account for the process. Its holder must await no other stop.
-func (r *Inventory) Witnessed(own *Roster) (processes []uint64) {
+func (r *Report) Witnessed(own *Roster) (processes []uint64) {
 	if r.Roster == nil {
 		return nil
 	}
 	for _, s := range own.Open {
 		other := func(o Stop) bool { return o.Process != s.Process }
-		stoodIn := func(p Part) bool { return p.Live && p.gapOf(s.Process) >= 0 }
-		if !slices.ContainsFunc(r.Roster.Open, other) && slices.ContainsFunc(r.Parts, stoodIn) {
+		stoodIn := func(c Copy) bool { return c.Has(Live) && (c.History.Loss.Process == s.Process) }
+		if !slices.ContainsFunc(r.Roster.Open, other) && r.Any(stoodIn) {
 			processes = append(processes, s.Process)
 		}
 	}

@@ -19,13 +19,13 @@ type currency struct {
 func (t *target) unsentSince(oldest keylog.Stamp, now int64) int64 {
 	since := now
 	if oldest != 0 {
-		since = min(since, millisOf(oldest))
+		since = min(since, t.s.millisOf(oldest))
 	}
 	if waiting := t.notices.waiting(); len(waiting) > 0 {
-		since = min(since, millisOf(waiting[0].stamp))
+		since = min(since, t.s.millisOf(waiting[0].stamp))
 	}
 	if t.overflow.pending() {
-		since = min(since, millisOf(t.overflow.since))
+		since = min(since, t.s.millisOf(t.overflow.since))
 	}
 
 	return since

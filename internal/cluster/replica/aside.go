@@ -4,6 +4,8 @@ import (
 	"iter"
 	"sync"
 	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // A cut that is longer than a Batch arrives piece by piece (cuts.go). The receiver keeps those pieces aside, so that the
@@ -29,6 +31,7 @@ type keptRecords struct {
 	chunks []*Batch
 	count  int
 	bytes  int64
+	latest keylog.Stamp // of their Batches
 	// void has the number of records that were there when the copies of a slot ended or began anew.
 	void map[uint16]int
 }
@@ -45,8 +48,9 @@ func (s *aside) open(shard uint16) {
 }
 
 // keep copies a record of an open shard. Its time to live counts from sentAt, in ms.
-func (s *aside) keep(shard uint16, r record, sentAt int64) {
+func (s *aside) keep(shard uint16, r record, sentAt int64, latest keylog.Stamp) {
 	kept := s.shards[shard]
+	kept.latest = max(kept.latest, latest)
 	if (len(kept.chunks) == 0) || (kept.chunks[len(kept.chunks)-1].size() >= chunkBytes) {
 		chunk, _ := s.room.chunks.Get().(*Batch)
 		if chunk == nil {
@@ -55,7 +59,7 @@ func (s *aside) keep(shard uint16, r record, sentAt int64) {
 		kept.chunks = append(kept.chunks, chunk.reset(0))
 	}
 
-	if r.ttl > 0 {
+	if (r.ttl > 0) && (r.kind != recordChange) && (r.kind != recordRemove) {
 		r.ttl = max(sentAt+r.ttl, 1)
 	}
 
@@ -67,6 +71,14 @@ func (s *aside) keep(shard uint16, r record, sentAt int64) {
 	kept.count++
 	kept.bytes += grown
 	s.room.bytes.Add(grown)
+}
+
+// latest is Batch.Latest for what is kept of a shard.
+func (s *aside) latest(shard uint16) keylog.Stamp {
+	if !s.isOpen(shard) {
+		return 0
+	}
+	return s.shards[shard].latest
 }
 
 // voidSlot forgets what is kept of a slot. Its later changes may not have been sent, so those values could be old.

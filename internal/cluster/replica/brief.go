@@ -43,7 +43,7 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 	// A takeover may come between this and Receive, so it gives up only where one cut ends and the next begins.
 	shard := -1
 	b.each(func(r record) {
-		if done && r.isKey() && (int(r.slot&b.ShardMask) != shard) {
+		if done && (r.isKey() || (r.kind == recordChange)) && (int(r.slot&b.ShardMask) != shard) {
 			shard = int(r.slot & b.ShardMask)
 			done = a.writing.Holds(r.slot) && !longHold()
 		}
@@ -51,6 +51,8 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 		switch {
 		case done && r.isKey():
 			v.prefetch(&a)
+			v.changeCopies(&a, &r)
+		case done && (r.kind == recordChange):
 			v.changeCopies(&a, &r)
 		case done && (r.kind == recordCut):
 			v.advanceShard(&a, b, &r)

@@ -53,7 +53,7 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
 		defer s.close()
 		opening := &Batch{Stream: 1, Number: 1}
-		opening.add(recordReset, 5, resetFirst)
+		opening.add(recordBegin, 5, rankFirst, s.beginning(5))
 		if _, err := s.receiver.Receive(s.owner, opening); err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +77,7 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 			"another stream":   func(b *Batch) { b.Stream++ },
 			"a heartbeat":      func(b *Batch) { b.buffer = b.buffer[:b.start] },
 			"no value":         func(b *Batch) { b.buffer = b.buffer[:len(b.buffer)-1] },
-			"a reset":          func(b *Batch) { b.add(recordReset, 6, resetFirst) },
+			"a beginning":      func(b *Batch) { b.add(recordBegin, 6, rankFirst, s.beginning(6)) },
 			"a flush":          func(b *Batch) { b.add(recordClear, 5, 0, dbkey.Whole(1)) },
 			"an open shard":    func(b *Batch) { b.add(recordOpen, 5, 0) },
 			"a slot not taken": func(b *Batch) { b.add(recordDelete, 6, 0, []byte("k")) },

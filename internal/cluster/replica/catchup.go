@@ -23,38 +23,23 @@ func (s *Streams) CaughtUp(ctx context.Context) bool {
 func (t *target) caughtUp(goal keylog.Stamp) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.acknowledged >= goal && !t.overflow.pending() && t.behind.Empty()
+	return t.acknowledged >= goal && !t.overflow.pending() && (t.behind.n == 0) && t.fresh.Empty()
 }
 
-// Settled waits until the reserves of all receivers have become ordinary copies; false if ctx is done before.
-// Until then they lack changes that are in no log.
-func (s *Streams) Settled(ctx context.Context) bool {
+// Begun waits until the receivers that have entries of a slot follow it; false if ctx is done before.
+func (s *Streams) Begun(ctx context.Context) bool {
 	return !s.routed.Load() || s.await(ctx, func(goals map[*target]keylog.Stamp) bool {
 		for t := range goals {
-			if t.ctx.Err() == nil && t.hasReserve() {
+			if (t.ctx.Err() == nil) && t.awaitsHolder() {
 				return false
 			}
 		}
-
 		return true
 	})
 }
 
-func (t *target) hasReserve() bool {
+func (t *target) awaitsHolder() bool {
 	t.mu.Lock()
-	claimed := !t.unsettled.Empty()
-	unopened := t.slots.between(copyRefused, copyFills)
-	t.mu.Unlock()
-
-	if claimed || t.s.o.Origins == nil {
-		return claimed
-	}
-
-	for slot := range unopened.All() {
-		if o := t.s.o.Origins.OriginOf(slot); o.KeptBy(t.peer) {
-			return true
-		}
-	}
-
-	return false
+	defer t.mu.Unlock()
+	return !t.kept.holds.Without(t.slots[copyFills].Set).Empty() || !t.kept.unequal.Without(t.kept.saves).Empty()
 }

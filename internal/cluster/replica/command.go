@@ -15,7 +15,7 @@ import (
 
 // A Batch travels as
 //
-//	RC.COPIES <mode | the end of the receiver's ID | ten numbers as uvarints | the records as Batch has them>
+//	RC.COPIES <mode | the end of the receiver's ID | eleven numbers as uvarints | the records as Batch has them>
 //
 // With a huge value that would be too long for one argument, and is divided among several.
 
@@ -25,17 +25,18 @@ const (
 	// idBytes is enough of an ID to notice that another node has the receiver's address.
 	idBytes = 4
 	// headRoom is free before the records of a Batch, so that they need not be copied into the command.
-	headRoom = 152
+	headRoom = 168
 )
 
 // numbers are the boot of the sender and the fields of its Batch.
-type numbers [10]uint64
+type numbers [11]uint64
 
 // Command encodes a batch of the process with that boot. The result is valid until the Batch is used again.
 func (b *Batch) Command(to topology.NodeID, boot uint64) []byte {
 	fields := append(make([]byte, 0, headRoom), byte(b.Mode))
 	fields = append(fields, to[len(to)-idBytes:]...)
-	all := numbers{boot, b.Stream, b.Number, uint64(b.Sent), uint64(b.Age), uint64(b.Count), b.Sum, uint64(b.Position), uint64(b.ShardMask), uint64(b.Latest)}
+	all := numbers{boot, b.Stream, b.Number, uint64(b.Sent), uint64(b.Age), uint64(b.Count), b.Sum, uint64(b.Position), uint64(b.ShardMask), uint64(b.Latest),
+		uint64(b.ListsFrom)}
 	for _, n := range all {
 		fields = binary.AppendUvarint(fields, n)
 	}
@@ -106,6 +107,7 @@ func (b *Batch) parseCommand(self topology.NodeID, args [][]byte) (boot uint64, 
 	b.Position = keylog.Stamp(all[7])
 	b.ShardMask = uint16(all[8])
 	b.Latest = keylog.Stamp(all[9])
+	b.ListsFrom = keylog.Stamp(all[10])
 	if (b.Position < 0) || (b.Latest < 0) || (all[8] >= handoff.MaxSlots) {
 		return 0, errCopyBatch
 	}

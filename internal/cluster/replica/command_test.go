@@ -19,7 +19,7 @@ func randomBatch(r *rand.Rand) *Batch {
 	b.Position = keylog.Stamp(r.Int64())
 	b.ShardMask = 1<<r.IntN(9) - 1
 
-	const kinds = "RECDHPGBYQFJMA"
+	const kinds = "RECDHPGBYQFJXA"
 	for range r.IntN(20) {
 		next := record{kind: kinds[r.IntN(len(kinds))], slot: uint16(r.IntN(handoff.MaxSlots)), ttl: r.Int64() >> r.IntN(64)}
 		next.key = bytes.Repeat([]byte{byte(r.Int())}, r.IntN(200))
@@ -95,7 +95,7 @@ func TestCopyBatch(t *testing.T) {
 		"too many shards":     func(b *Batch) { b.ShardMask = 2*handoff.MaxSlots - 1 },
 	} {
 		b := new(Batch).reset(1)
-		b.add(recordReset, 5, 0)
+		b.add(recordBegin, 5, 0)
 		b.add(recordPut, 5, 0, []byte("k"), []byte("v"))
 		change(b)
 

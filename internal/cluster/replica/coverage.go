@@ -12,8 +12,7 @@ import (
 
 // placeSets are the slots of each of a plan's targets, by their places.
 type placeSets struct {
-	planned, interim []handoff.Set
-	anyInterim       handoff.Set
+	planned []handoff.Set
 }
 
 // placeSets makes them when the first WAIT needs them. Most plans of a move never see one.
@@ -22,16 +21,11 @@ func (p *plan) placeSets() *placeSets {
 		return sets
 	}
 
-	sets := &placeSets{planned: make([]handoff.Set, len(p.receivers)), interim: make([]handoff.Set, len(p.receivers))}
+	sets := &placeSets{planned: make([]handoff.Set, len(p.receivers))}
 	for slot := range p.some.All() {
 		for place := range p.slots[slot] {
 			i := slices.Index(p.receivers, p.holder(slot, place))
-			switch {
-			case i < 0:
-			case place == interimPlace:
-				sets.interim[i].Add(slot)
-				sets.anyInterim.Add(slot)
-			default:
+			if (i >= 0) && (place != interimPlace) {
 				sets.planned[i].Add(slot)
 			}
 		}
@@ -46,25 +40,20 @@ var _ [2 - topology.MaxReplicas]struct{} // a coverage counts to two
 // coverage counts the holders at which each slot is full.
 type coverage struct {
 	once, twice handoff.Set // at planned holders
-	atInterim   handoff.Set
 }
 
-func (c *coverage) add(full, planned, interim *handoff.Set) {
+func (c *coverage) add(full, planned *handoff.Set) {
 	for i := range full {
 		counts := full[i] & planned[i]
 		c.twice[i] |= c.once[i] & counts
 		c.once[i] |= counts
-		c.atInterim[i] |= full[i] & interim[i]
 	}
 }
 
 // fewest returns the least number of holders among some slots, or 0 if there are no slots.
-func (c *coverage) fewest(slots *handoff.Set, sets *placeSets) int {
-	// The copies of an interim holder would be the ones to take over.
-	behind := sets.anyInterim.Without(c.atInterim)
-
+func (c *coverage) fewest(slots *handoff.Set) int {
 	switch {
-	case slots.Empty() || !slots.Without(c.once.Without(behind)).Empty():
+	case slots.Empty() || !slots.Without(c.once).Empty():
 		return 0
 	case !slots.Without(c.twice).Empty():
 		return 1
@@ -90,13 +79,13 @@ func (s *Streams) copies(goals map[*target]keylog.Stamp, since Mark) (arrived, s
 			continue
 		}
 
-		reached.add(&full, &sets.planned[i], &sets.interim[i])
+		reached.add(&full, &sets.planned[i])
 		if t.storedAll(since) {
-			complete.add(&full, &sets.planned[i], &sets.interim[i])
+			complete.add(&full, &sets.planned[i])
 		}
 	}
 
 	served := handoff.Set(s.eng.ServedSlots())
 
-	return min(reached.fewest(&served, sets), p.want), min(complete.fewest(&served, sets), p.want)
+	return min(reached.fewest(&served), p.want), min(complete.fewest(&served), p.want)
 }

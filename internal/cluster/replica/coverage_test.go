@@ -10,11 +10,7 @@ import (
 // holdersOf counts the holders of one slot, by the definition.
 func holdersOf(p *plan, slot uint16, full []handoff.Set) (n int) {
 	for place, i := range p.slots[slot] {
-		has := i != 0 && full[i-1].Has(slot)
-		switch {
-		case place == interimPlace && i != 0 && !has:
-			return 0
-		case place != interimPlace && has:
+		if (place != interimPlace) && (i != 0) && full[i-1].Has(slot) {
 			n++
 		}
 	}
@@ -57,9 +53,9 @@ func TestSetsCountHoldersAsSingleSlotsDo(t *testing.T) {
 		var c coverage
 		sets := p.placeSets()
 		for i := range full {
-			c.add(&full[i], &sets.planned[i], &sets.interim[i])
+			c.add(&full[i], &sets.planned[i])
 		}
-		if got := c.fewest(&served, sets); got != want {
+		if got := c.fewest(&served); got != want {
 			t.Fatalf("%d holders, want %d", got, want)
 		}
 		results[want]++

@@ -197,17 +197,26 @@ func (w *writer) addRecord(tx *engine.Txn, r keylog.Record, state slotCopy) {
 		w.oldest = r.First
 	}
 
+	tx.Enter(r.Slot)
+	if state == copyWaits {
+		state = w.begin(tx, true)
+	}
+	if !state.isFed() {
+		return
+	}
+
+	w.noteChange(r)
 	switch {
-	case !state.isFed():
-		t.s.missed.add(t, r, false)
-	case (r.Flags&keylog.Echo != 0) && t.skipsEcho(r.Slot):
+	case (r.Flags&keylog.Echo != 0) && t.isEcho(r.Slot):
+	case t.mayShorten(tx, r) || t.evictsLoan(tx, r):
+	case r.Flags&keylog.Purge != 0:
+		w.purge(r.Slot, r.Name)
 	case r.Flags&keylog.Flush != 0:
 		w.clear(r.Slot, r.Name)
 		if dbkey.IsWhole(r.Name) {
-			t.noteFlush(r.Name, millisOf(r.First))
+			t.noteFlush(r.Name, t.s.millisOf(r.First))
 		}
 	default:
-		tx.Enter(r.Slot)
 		w.byClient = r.Flags&keylog.Fetched == 0
 		w.inWholeSlot = state != copyFills
 		w.keyIn(tx, r.Name, whyChanged)
@@ -279,12 +288,17 @@ func (t *target) cutUntil(tick keylog.Stamp) keylog.Stamp {
 	return tick
 }
 
-// position is cutUntil without the changes that an overflow has left out, and whose keys the receiver has yet to hear. mu is held.
+// position is cutUntil without the changes that have been left out, and of which the receiver has yet to hear. mu is held.
 func (t *target) position(cutUntil keylog.Stamp) keylog.Stamp {
 	if t.overflow.hasUnsent() {
-		return min(cutUntil, t.overflow.since-1)
+		cutUntil = min(cutUntil, t.overflow.since-1)
 	}
-
+	if t.behind.n > 0 {
+		cutUntil = min(cutUntil, t.behindSince)
+	}
+	if t.unrouted != 0 {
+		cutUntil = min(cutUntil, t.unrouted)
+	}
 	return cutUntil
 }
 
@@ -305,6 +319,7 @@ func (t *target) addPosition(w *writer, tick keylog.Stamp) {
 	}
 
 	t.addNotices(w, until)
+	t.positionSent = max(t.positionSent, w.b.Position)
 
 	if t.taken == t.confirmed {
 		t.unconfirmedSince = w.oldest

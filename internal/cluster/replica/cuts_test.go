@@ -302,8 +302,8 @@ func TestRecordsOfASlotThatBeginsAnewAreNotAppliedLater(t *testing.T) {
 		}
 
 		take(func(b *Batch) {
-			b.add(recordReset, 5, resetFirst)
-			b.add(recordReset, 6, resetFirst)
+			b.add(recordBegin, 5, rankFirst, s.beginning(5))
+			b.add(recordBegin, 6, rankFirst, s.beginning(6))
 		})
 		take(func(b *Batch) {
 			b.add(recordPut, 5, 0, []byte("k"), []byte("old"))
@@ -314,7 +314,7 @@ func TestRecordsOfASlotThatBeginsAnewAreNotAppliedLater(t *testing.T) {
 			t.Error("a record was applied before its cut")
 		}
 
-		take(func(b *Batch) { b.add(recordReset, 5, resetFirst) })
+		take(func(b *Batch) { b.add(recordBegin, 5, rankFirst, s.beginning(5)) })
 		take(func(b *Batch) { b.add(recordCut, 0, 0) })
 		if hasKey(s.to, 5, "k") || !hasKey(s.to, 6, "k") {
 			t.Errorf("the copies are %v; want only that of slot 6", content(s.to))

@@ -35,5 +35,5 @@ func (t *target) backlogged() bool {
 		return false
 	}
 
-	return (waiting > importBacklog) || (t.follower.Weight() > keylog.MaxWaiting/4) || (t.s.eng.Now()-millisOf(oldest) > importLag)
+	return (waiting > importBacklog) || (t.follower.Weight() > keylog.MaxWaiting/4) || (t.s.eng.Now()-t.s.millisOf(oldest) > importLag)
 }

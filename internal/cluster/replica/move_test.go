@@ -46,12 +46,13 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 		if err != nil {
 			tb.Fatal(err)
 		}
+		e.TrackChanges()
 		tb.Cleanup(func() { e.Close() })
 		return e
 	}
 	s.from, s.to = open(), open()
 	m.transfers = [2]*transfer.Transfer{transfer.New(transfer.Options{Engine: s.to, Boot: 1, Send: m.fetch}),
-		transfer.New(transfer.Options{Engine: s.from, OnImported: func(by handoff.Export, slots, full []handoff.Range) { m.giver.Taken(by, slots, full) }})}
+		transfer.New(transfer.Options{Engine: s.from, Boot: 1, OnImported: func(by handoff.Export, slots, full []handoff.Range) { m.giver.Taken(by, slots, full) }})}
 	m.transfers[0].SetPaused(true)
 	m.giver = handoff.NewRunner(handoff.RunnerOptions{Self: s.owner, Log: s.from, Slots: m.transfers[1], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		return s.run.Release(requestOf(a, 1)), nil
@@ -59,6 +60,9 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: nodeID(0), Boot: 1}, Log: s.to, Slots: m.transfers[0], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		<-time.After(100 * time.Microsecond)
 		v := m.giver.Release(requestOf(a, 0))
+		if v.Agreed {
+			s.streams.AwaitTaker(holderOfTest, new(handoff.SetOf(a.Gained)))
+		}
 		if m.lost != nil && m.lost() {
 			return handoff.Answer{}, errors.New("lost")
 		}
@@ -67,15 +71,19 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	s.receiver = NewReceiver(nodeID(0), s.run, s.to)
 	o.Engine, o.Send = s.from, s.send
 	o.Post = s.post
+	o.Process = s.owner.Process()
+	o.Histories = m.giver.Copies()
+	o.Importing = m.transfers[1].Importing
 	s.streams = NewStreams(o)
-	m.giver.SetSyncer(s.streams)
+	m.giver.SetStreams(s.streams)
 	m.adopt(0)
 	synctest.Wait()
 	return m
 }
 
 func requestOf(a handoff.Ask, from int) handoff.Request {
-	return handoff.Request{From: handoff.Peer{ID: nodeID(from), Boot: 1}, Ranges: a.Ranges, Last: a.Last, Ask: a.ID, Pull: a.Pull}
+	return handoff.Request{From: handoff.Peer{ID: nodeID(from), Boot: 1}, Ranges: a.Ranges, Last: a.Last, Ask: a.ID, Gained: a.Gained,
+		Stamp: a.Stamp, Long: a.Long, Which: a.Which, NoCopies: from == 0} // only node 1 has streams
 }
 
 func (m *moveTest) close() {
@@ -290,7 +298,7 @@ func (m *moveTest) once() (kept, found int) {
 }
 
 // TestCopiesNeedNoTake: keys that were copied are at the next owner when it opens the
-// slot; the rest is taken from the owner before, which forgets what is there already.
+// slot; the rest is taken from the owner before, which drops the slot afterwards.
 func TestCopiesNeedNoTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMoveTest(t, 1, StreamOptions{})

@@ -6,13 +6,12 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
-// notice is something that has happened to the copies of a whole slot: they end, pass to another owner, get a new
+// notice is something that has happened to the copies of a whole slot: they end, get a new
 // rank, or are sealed. It is sent behind all changes that came before it.
 type notice struct {
 	kind  byte // of its record
 	slot  uint16
 	stamp keylog.Stamp
-	born  int64 // of a seal, in ms
 }
 
 // notices are those that a receiver has not acknowledged, the oldest first. target.mu guards them.
@@ -71,6 +70,10 @@ func (t *target) addNotices(w *writer, until keylog.Stamp) {
 		w.needsAnswer = true
 		w.slotBurst = added >= copyKeys
 	}
+
+	if !t.planning {
+		t.unrouted = 0
+	}
 }
 
 // addNotice leaves out what the present state of the slot has overtaken. mu is held.
@@ -78,15 +81,14 @@ func (t *target) addNotice(w *writer, n notice) {
 	state := t.slots.of(n.slot)
 
 	switch {
-	case (n.kind == recordEnd) && (state < copyOpening) && (state != copyInSync):
-		w.b.add(recordEnd, n.slot, endCopies)
-	case (n.kind == recordPassed) && (state == copyPassing):
-		t.set(n.slot, copyNone)
-		w.b.add(recordPassed, n.slot, 0)
-	case (n.kind == recordRank) && (state >= copyFills):
+	case (n.kind == recordEnd) && (state < copyWaits):
+		if state == copyPassing {
+			t.set(n.slot, copyNone)
+		}
+		w.b.add(recordEnd, n.slot, 0)
+	case (n.kind == recordRank) && (state >= copyOpening):
 		w.b.add(recordRank, n.slot, t.rank(n.slot))
 	case (n.kind == recordSeal) && state.isFed():
-		// Clocks differ, so the birth travels as an age, and rather too high.
-		w.b.add(recordSeal, n.slot, max(t.s.eng.Now()-n.born, 0)+copyMargin+t.way)
+		w.b.add(recordSeal, n.slot, 0)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/keyset"
 	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
@@ -102,7 +102,7 @@ func TestOverflowWithoutMemoryForFingerprintsLeavesNoOldValue(t *testing.T) {
 		defer s.close()
 		s.streams.outdatedBytes.Add(minOutdatedBytes) // as if other receivers had taken it
 		s.overflow()
-		if more := s.streams.outdatedBytes.Load() - minOutdatedBytes; more > jobSlots*reconcile.MinKeySet*fingerprintBytes {
+		if more := s.streams.outdatedBytes.Load() - minOutdatedBytes; more > jobSlots*keyset.MinWords*fingerprintBytes {
 			t.Errorf("fingerprints take %d bytes beyond their bound", more)
 		}
 
@@ -141,7 +141,7 @@ func TestHotKeysOverflowedTheQueue(t *testing.T) {
 func TestOutdatedKeysNeverNameTooFew(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
-		var keys reconcile.KeySet
+		var keys keyset.Set
 		all := make([]uint32, 1+r.IntN(300))
 		growing := r.IntN(400)
 		for i := range all {
@@ -160,4 +160,26 @@ func TestOutdatedKeysNeverNameTooFew(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestRenewAmidAnOverflowLeavesNoOldValue(t *testing.T) {
+	withStream(t, func(t *testing.T, s *streamTest) {
+		s.overflow()
+		if s.streams.outdatedBytes.Load() == 0 {
+			t.Fatal("no fingerprints are pending")
+		}
+
+		for slot := range uint16(jobSlots) {
+			s.streams.Renew(slot)
+		}
+		s.setFault(nil)
+		s.streams.CaughtUp(t.Context())
+
+		if old := s.copied("logout", 1000); old > 0 {
+			t.Errorf("%d of 1000 deleted keys have a copy", old)
+		}
+
+		s.wait(1)
+		s.same()
+	})
 }

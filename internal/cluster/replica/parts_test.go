@@ -76,7 +76,7 @@ func TestOnlyChangedPagesAreSent(t *testing.T) {
 		if n := sent.Load(); n > 2100 {
 			t.Errorf("%d bytes are sent for two pages of 1000", n)
 		}
-		s.streams.Resync(0)
+		s.resync(0)
 		s.samePages()
 		if _, err := s.from.Delete(0, largeKey); err != nil {
 			t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
 // TestClockSetBackOverARestart: an owner has restarted, and its clock was set back
@@ -53,9 +54,13 @@ func TestRefusedStreamRests(t *testing.T) {
 	})
 }
 
-// TestRefusedCopiesGo: a slot whose copies were to begin anew, and could not, has none:
-// those from before are not kept up to date.
-func TestRefusedCopiesGo(t *testing.T) {
+// beginning is the key of a recordBegin.
+func (s *streamTest) beginning(slot uint16) []byte {
+	return changes.Append(nil, []changes.Slot{{Number: slot, History: s.histories.History(slot)}})
+}
+
+// A copy that was to begin anew, and could not, is not kept up to date. It waits for the next owner at its position.
+func TestRefusedCopyFollowsNoMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
 		defer s.close()
@@ -73,7 +78,7 @@ func TestRefusedCopiesGo(t *testing.T) {
 			return taken
 		}
 		take(func(b *Batch) {
-			b.add(recordReset, slot, resetFirst)
+			b.add(recordBegin, slot, rankFirst, s.beginning(slot))
 			b.add(recordPut, slot, 0, []byte("k"), []byte("old"))
 		})
 		if _, ok := s.run.Copies().Of(slot); !ok || !hasKey(s.to, slot, "k") {
@@ -86,11 +91,11 @@ func TestRefusedCopiesGo(t *testing.T) {
 		owner[slot] = 2
 		s.run.Adopt(targets([]int{0, 1, 2}, owner), false, func() {})
 		// Changes were lost at the owner, which serves on until 2 asks for the slot.
-		if taken := take(func(b *Batch) { b.add(recordReset, slot, resetFirst) }); len(taken.Refused) != 1 {
+		if taken := take(func(b *Batch) { b.add(recordBegin, slot, rankFirst, s.beginning(slot)) }); len(taken.Refused) != 1 {
 			t.Fatalf("refused: %v", taken.Refused)
 		}
-		if of, ok := s.run.Copies().Of(slot); ok || hasKey(s.to, slot, "k") {
-			t.Errorf("copies of %v stay, the key: %v", of, hasKey(s.to, slot, "k"))
+		if of, ok := s.run.Copies().Of(slot); ok || !hasKey(s.to, slot, "k") {
+			t.Errorf("the copy follows %v, and has its key: %v; want it to follow nobody, and to keep that", of, hasKey(s.to, slot, "k"))
 		}
 	})
 }

@@ -10,30 +10,30 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
-func TestSealsTellTheAgeOfTheirSlots(t *testing.T) {
+func TestOnlyTheNamedSlotsAreSealed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
 		defer s.close()
-		born := s.from.Now()
 		s.churn(rand.New(rand.NewPCG(1, 1)), 100)
 		s.plan()
 		s.wait(1)
-		<-time.After(time.Minute)
-		ages := map[uint16]int64{}
+
+		var sealed handoff.Set
 		s.setFault(func(b *Batch) (before, after error) {
 			b.each(func(r record) {
 				if r.kind == recordSeal {
-					ages[r.slot] = r.ttl
+					sealed.Add(r.slot)
 				}
 			})
 			return nil, nil
 		})
-		age := s.from.Now() - born
-		if !s.streams.Flush(t.Context(), func() map[uint16]int64 { return map[uint16]int64{3: born, 4: born} }) {
+
+		want := handoff.SetOf([]handoff.Range{{First: 3, Last: 4}})
+		if !s.streams.Flush(t.Context(), func() handoff.Set { return want }) {
 			t.Fatal("the copies are not complete")
 		}
-		if len(ages) != 2 || ages[3] < age || ages[3] > age+100 {
-			t.Errorf("the seals have the ages %v, want two of %d ms", ages, age)
+		if (sealed != want) || !s.receiver.SealedBy(s.owner) {
+			t.Errorf("the slots %v are sealed, want 3 and 4", sealed.Ranges())
 		}
 	})
 }

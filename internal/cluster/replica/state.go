@@ -12,25 +12,24 @@ type slotCopy uint8
 const (
 	// copyNone: the receiver is not to have copies.
 	copyNone slotCopy = iota
-	// copyPassing: the slot has gone to a third member. The changes that are logged already are still sent,
-	// because the copies become that member's backup.
+	// copyPassing: the stream is about to end for the slot. The changes that are logged already are still sent,
+	// since the receiver's position goes on until it has heard that.
 	copyPassing
-	// copyInSync: the receiver takes the slot over with its copies, so nothing may end them. Logged changes are
-	// still sent. See FinalSync.
-	copyInSync
 	// copyRefused: it is to have copies, but could not begin them, mostly because the Views differ.
 	copyRefused
-	// copyWaits: copies begin with one of the next Batches. Changes do not matter yet, since a refill follows.
+	// copyWaits: copies begin with one of the next Batches, or before the slot's next change: begin.go.
 	copyWaits
-	// copyOpening: a reset or a claim is on its way. Nothing is taken from the logs until its answer, so no change
-	// falls between the refill and the stream.
+
+	// copyOpening: the beginning is on its way, and changes follow it.
 	copyOpening
-	// copyFills: changes are sent, and so is what was there before. The copies began from nothing, and
-	// another holder's may be better.
+
+	// copyFills: changes are sent, and so is what was there before. The receiver had nothing.
 	copyFills
-	// copyMends: the same for copies that lack only recent changes, after a claim or an overflow. They are
+
+	// copyMends: the same for a copy that has kept entries, or after an overflow. It is
 	// worth keeping until a new holder is complete.
 	copyMends
+
 	// copyFull: the refill is over. The receiver may still have declined or evicted keys: unstored.go.
 	copyFull
 )
@@ -38,14 +37,13 @@ const (
 // comesFrom has the range of states from which each one is reached.
 var comesFrom = [...]struct{ first, last slotCopy }{
 	copyNone:    {copyPassing, copyFull},
-	copyPassing: {copyFills, copyFull},
-	copyInSync:  {copyFills, copyFull},
+	copyPassing: {copyWaits, copyFull},
 	copyRefused: {copyOpening, copyFull},
 	copyWaits:   {copyNone, copyFull},
 	copyOpening: {copyWaits, copyWaits},
 	copyFills:   {copyOpening, copyOpening},
 	copyMends:   {copyOpening, copyFull},
-	copyFull:    {copyFills, copyMends},
+	copyFull:    {copyOpening, copyMends},
 }
 
 func (c slotCopy) refills() bool { return c == copyFills || c == copyMends }
@@ -74,7 +72,6 @@ func (t *target) set(slot uint16, to slotCopy) {
 	from := t.slots.of(slot)
 	if invariant.Enabled {
 		invariant.Check(from >= comesFrom[to].first && from <= comesFrom[to].last, "copies of slot %d go from state %d to %d", slot, from, to)
-		invariant.Check(!t.behind.Has(slot) || from == copyWaits || from == copyOpening, "copies of slot %d are behind in state %d", slot, from)
 	}
 
 	for state := from; state < to; state++ {
@@ -83,14 +80,20 @@ func (t *target) set(slot uint16, to slotCopy) {
 	for state := from; state > to; state-- {
 		t.slots[state].remove(slot)
 	}
-	t.noteState(slot, from, to)
+	if from.isFed() && !to.isFed() {
+		t.ended.Add(slot)
+	}
 	t.noteProgress(slot, to)
 
 	if to != copyWaits && to != copyOpening {
-		t.behind.Remove(slot)
+		t.behind.remove(slot)
 	}
 	if to < copyOpening {
-		t.echoes.forget(slot)
+		t.fresh.Remove(slot)
+		t.kept.restart(slot)
+	}
+	if to <= copyPassing {
+		t.kept.forget(slot)
 	}
 	if !to.refills() {
 		t.overflow.slots.Remove(slot)
@@ -110,4 +113,4 @@ func (t *target) state(slot uint16) slotCopy {
 }
 
 // isFed tells whether the changes of a slot are sent.
-func (c slotCopy) isFed() bool { return (c >= copyFills) || (c == copyPassing) || (c == copyInSync) }
+func (c slotCopy) isFed() bool { return (c >= copyOpening) || (c == copyPassing) }

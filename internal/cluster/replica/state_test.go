@@ -12,7 +12,7 @@ func TestDesignHasTheSendersTransitions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	names := [len(comesFrom)]string{"none", "passing", "in sync", "refused", "waits", "opening", "fills", "mends", "full"}
+	names := [len(comesFrom)]string{"none", "passing", "refused", "waits", "opening", "fills", "mends", "full"}
 	for state, from := range comesFrom {
 		want := names[from.first]
 		if from.last != from.first {

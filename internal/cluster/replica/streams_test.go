@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -24,6 +26,8 @@ type streamTest struct {
 	receiver *Receiver
 	streams  *Streams
 	owner    handoff.Peer
+
+	histories *histories // of the owner
 
 	mu    sync.Mutex
 	fault func(b *Batch) (before, after error) // of a call; the Batch is taken if before is nil
@@ -45,11 +49,15 @@ func newSharingTest(tb testing.TB, o StreamOptions, share float64) *streamTest {
 		if err != nil {
 			tb.Fatal(err)
 		}
+		e.TrackChanges()
 		tb.Cleanup(func() { e.Close() })
 		return e
 	}
 	s.from, s.to = open(), open()
+	s.histories = new(histories)
+	first := s.openedAfter(new(changes.History))
 	for slot := range uint16(handoff.MaxSlots) {
+		s.histories[slot].Store(first)
 		s.from.SetServing(slot, true)
 	}
 	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: nodeID(0), Boot: 1}, Log: s.to, Slots: transfer.New(transfer.Options{Engine: s.to}), Send: func(context.Context, handoff.Ask) (handoff.Answer, error) {
@@ -63,8 +71,29 @@ func newSharingTest(tb testing.TB, o StreamOptions, share float64) *streamTest {
 	s.receiver = NewReceiver(nodeID(0), s.run, s.to)
 	o.Engine, o.Send = s.from, s.send
 	o.Post = s.post
+	o.Process = s.owner.Process()
+	o.Histories = s.histories
+	if o.Importing == nil {
+		o.Importing = func(uint16) bool { return false }
+	}
 	s.streams = NewStreams(o)
 	return s
+}
+
+// histories stand in for the owner's barrier.
+type histories [handoff.MaxSlots]atomic.Pointer[changes.History]
+
+func (h *histories) History(slot uint16) *changes.History { return h[slot].Load() }
+
+// openedAfter returns the History with which the owner opens a slot.
+func (s *streamTest) openedAfter(past *changes.History) *changes.History {
+	clock := s.from.Stamps()
+	h := past.Clone()
+	h.Writer = changes.Writer{Process: s.owner.Process(), Since: clock.TickToMilli(s.from.Now())}
+	clock.Hear(h.Advance(h.Writer, h.Writer.Since), s.from.Now())
+	clock.TickToMilli(s.from.Now())
+
+	return h
 }
 
 // close ends everything; the bubble of synctest must not outlive it.
@@ -123,21 +152,25 @@ func (s *streamTest) post(_ handoff.Peer, _ string, b *Batch) bool {
 func (s *streamTest) plan() { s.planBelow(handoff.MaxSlots) }
 
 // planBelow has the first slots copied, as far as they are served.
-func (s *streamTest) planBelow(slots uint16) {
-	holder := Target{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}
-	s.streams.Plan(Placement{
-		Members: []Target{holder, {Peer: s.owner}},
-		Self:    1,
-		Want:    1,
-		Serving: s.from.Serving,
-		Holders: func(_ uint16, room []int) []int { return append(room, 0) },
+func (s *streamTest) planBelow(slots uint16) { s.streams.Plan(s.placementBelow(slots)) }
+
+var holderOfTest = handoff.Peer{ID: nodeID(0), Boot: 1}
+
+func (s *streamTest) placementBelow(slots uint16) Placement {
+	return Placement{
+		Members:  []Target{{Peer: holderOfTest, Addr: "0"}, {Peer: s.owner}},
+		Openings: s.streams.Openings(),
+		Self:     1,
+		Want:     1,
+		Serving:  s.from.Serving,
+		Holders:  func(_ uint16, room []int) []int { return append(room, 0) },
 		Owner: func(slot uint16) int {
 			if slot >= slots || !s.from.Serving(slot) {
 				return -1
 			}
 			return 1
 		},
-	})
+	}
 }
 
 func (s *streamTest) wait(want int) {
@@ -310,7 +343,7 @@ func TestStreamFaults(t *testing.T) {
 }
 
 // TestStreamGap: a receiver that has lost its place, or what it had, gets
-// everything again; until then it has nothing of it.
+// what it lacks again.
 func TestStreamGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})

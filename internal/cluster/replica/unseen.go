@@ -26,7 +26,7 @@ func (s *Streams) Unseen(holder handoff.Peer, position func(slot uint16) keylog.
 
 	t := targets[i]
 	t.mu.Lock()
-	unseen.Named = t.slots[copyFills].Without(t.overflow.pendingSlots())
+	unseen.Named = t.slots[copyFills].Without(t.overflow.pendingSlots()).Without(t.kept.others.Set)
 	t.mu.Unlock()
 
 	s.eng.EachUnconfirmed(t.follower, func(r keylog.Record, _ bool) {

@@ -27,9 +27,8 @@ const (
 	// and nearly every write would have an answer of its own.
 	askAfterEach = 25
 	askAfterMost = 1250
-	// askKeys is after how many changes a stream that has caught up asks. A handover has to name all that are
-	// not acknowledged, and can name only so many.
-	askKeys = maxLaggingKeys / 4
+	// askKeys is after how many changes a stream that has caught up asks. Until then they stay in its log.
+	askKeys = 256
 	// windowBatches bounds the Batches of a window.
 	windowBatches = 64
 	// windowBytes bounds the windows of all receivers together, but each may have copyBytes.

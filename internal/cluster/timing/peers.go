@@ -21,7 +21,7 @@ type estimate struct {
 
 // Peers has the estimate of each peer, and what follows from all of them.
 type Peers struct {
-	// Handovers has the answers to Asks alone. They decide on long agreements, which delay replicas and
+	// Handovers has the answers to Asks alone. They decide on long agreements, which delay
 	// verdicts, so no other slow call may count.
 	Handovers Peak
 

@@ -3,7 +3,7 @@ package transfer
 import (
 	"context"
 
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/cluster/keyset"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -34,7 +34,7 @@ func (t *Transfer) listForScripts(w *Window) {
 
 // listComing tells the engine which keys may still come. It returns false if that is worth another try.
 func (t *Transfer) listComing(w *Window) bool {
-	var coming reconcile.KeySet
+	var coming keyset.Set
 	for at, more := uint64(0), true; more; more = at != 0 {
 		if (t.Window(w.slot) != w) || w.shared.Load() {
 			return true
@@ -59,13 +59,12 @@ func (t *Transfer) listComing(w *Window) bool {
 }
 
 // addPage adds the names from a position of the source on, and returns the next one; 0 at the end.
-func (t *Transfer) addPage(w *Window, at uint64, coming *reconcile.KeySet) (next uint64, ok bool) {
+func (t *Transfer) addPage(w *Window, at uint64, coming *keyset.Set) (next uint64, ok bool) {
 	ctx, cancel := context.WithTimeout(t.ctx, flightTimeout)
 	defer cancel()
 
-	// A key that a batch has taken from the source is in no page, and must be here before it counts as known.
 	page, err := t.call(ctx, w.From.Peer, "RC.KEYS", []uint64{uint64(w.slot), t.o.Boot, w.From.Ask, at})
-	if (err != nil) || (len(page.Elems) == 0) || !w.awaitBatch(ctx) {
+	if (err != nil) || (len(page.Elems) == 0) {
 		return 0, false
 	}
 

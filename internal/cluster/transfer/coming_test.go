@@ -5,8 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
 func TestScriptsStopWaitingForKeysThatExistNowhere(t *testing.T) {
@@ -45,7 +43,15 @@ func TestScriptsStopWaitingForKeysThatExistNowhere(t *testing.T) {
 			t.Errorf("%d keys of the source and %d new ones are waited for, want %d and 0", old, fresh, jobs)
 		}
 
-		p.taker.Import(p.slot, handoff.Import{From: export(peer(2, 1), 6)})
+		second := p.source()
+		second.From = exportTo(peer(2, 1), 6)
+		p.taker.Import(p.slot, append(p.taker.EndImports(p.slot), second))
+		for range waitsBeforeListing {
+			p.taker.Window(p.slot).NoteScriptWait()
+			p.taker.Request(p.taker.Window(p.slot), nil)
+		}
+		time.Sleep(10 * time.Millisecond)
+
 		if n := awaited(jobs, jobs+100); n != 100 {
 			t.Errorf("%d of 100 new keys are waited for beside a second source, want all", n)
 		}

@@ -10,8 +10,8 @@ import (
 func TestBusiestSlotCameLast(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
 		for slot := range uint16(100) {
-			p.giver.Export(100+slot, p.to)
-			p.taker.Import(100+slot, handoff.Import{From: p.from})
+			p.giver.Export(100+slot, p.to, false, false)
+			p.taker.Import(100+slot, []handoff.Import{p.source()})
 		}
 		p.set("read", "v", 0)
 		p.set("other", "v", 0)

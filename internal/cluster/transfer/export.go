@@ -16,14 +16,13 @@ import (
 )
 
 // The previous owner's side. <boot> is the importer's, <ask> names the export, a TTL is what
-// remains in ms (0: none).
+// remains in ms (0: none). Entries stay here when they are sent, so a lost reply loses nothing.
 //
 //	RC.TAKE <slot> <boot> <ask> <key> ...
-//	    for each key: null, [value, TTL, heat, type] or LATER. The keys stay, so a lost reply loses nothing.
-//	RC.HAVE <slot> <boot> <ask> <key> ...    the importer has these keys already
-//	RC.KEYS <slot> <boot> <ask>              the names of the keys that are still to come; with a <position>: pages.go
+//	    for each key: null, [value, TTL, heat, type] or LATER
+//	RC.KEYS <slot> <boot> <ask>              the names of the keys; with a <position>: pages.go
 //	RC.TAKEN <boot> <ranges> [<ranges> [<ask>]]   the importer is done with these slots; in the
-//	    second ones it had no room for some entries that were lent (lend.go). Exports to a later Ask are not meant.
+//	    second ones it had no room for some entries that were lent. Exports to a later Ask are not meant.
 //	RC.BATCH                                 the entries that nobody asks for: packed.go
 //	RC.OVERLAP                               the keys of whole slots that the importer has already: overlap.go
 //	RC.PART                                  more of a large collection: parts.go
@@ -45,7 +44,6 @@ type entry struct {
 	heat       engine.Heat
 	paged      bool // the value is a part
 	more       bool // at the source: it is not the last
-	kept       bool // the source names it in every batch until RC.HAVE
 }
 
 // entryOf reads what follows the key in a reply: value, TTL, heat and type.
@@ -71,8 +69,8 @@ func (t *Transfer) Serve(from topology.NodeID, cmd *command.Command, args [][]by
 	var err error
 	by := (handoff.Peer{ID: from})
 	switch cmd.ID {
-	case command.RCTake, command.RCHave:
-		err = t.serveKeys(by, cmd.ID == command.RCHave, args, w)
+	case command.RCTake:
+		err = t.serveKeys(by, args, w)
 	case command.RCKeys:
 		err = t.serveList(by, args, w)
 	case command.RCBatch:
@@ -110,23 +108,20 @@ func (t *Transfer) serveTaken(by handoff.Peer, args [][]byte, w *resp.Writer) er
 	return err
 }
 
-// serveKeys answers RC.TAKE, or with forget RC.HAVE.
-func (t *Transfer) serveKeys(by handoff.Peer, forget bool, args [][]byte, w *resp.Writer) error {
+// serveKeys answers RC.TAKE.
+func (t *Transfer) serveKeys(by handoff.Peer, args [][]byte, w *resp.Writer) error {
 	var slot, ask uint64
 	if err := handoff.ParseNumbers(args[1:], &slot, &by.Boot, &ask); err != nil {
 		return err
 	}
+
 	keys, mark, sent := args[4:], len(w.Buf), false
 	if slot >= handoff.MaxSlots || len(keys) > maxTake {
 		return fmt.Errorf("slot %d or %d keys are out of range", slot, len(keys))
 	}
-	t.exportBackup(uint16(slot), handoff.Export{Peer: by, Ask: ask})
-	var coming [][]byte
+
 	visit := func(tx *engine.Txn, key []byte) {
 		switch e, found := peek(tx, key); {
-		case !found && tx.Untouched(tx.SelectName(key)): // the slot has moved on before this node had all of it
-			coming = append(coming, key)
-			w.Simple("LATER")
 		case !found:
 			w.Null()
 		case sent && len(w.Buf)-mark+len(e.value) > batchBytes:
@@ -136,23 +131,11 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, args [][]byte, w *res
 			e.write(w)
 		}
 	}
-	if forget {
-		stay := t.loanOf(uint16(slot), by) != nil
-		visit = func(tx *engine.Txn, name []byte) {
-			if !stay {
-				tx.Invalidate(tx.SelectName(name))
-			}
-		}
-		w.Simple("OK")
-	} else {
-		w.Array(len(keys))
-	}
+
+	w.Array(len(keys))
 	if !t.visit(uint16(slot), handoff.Export{Peer: by, Ask: ask}, keys, visit) {
 		w.Buf = w.Buf[:mark]
 		t.refuse(w, slot)
-	}
-	if win := t.Window(uint16(slot)); win != nil && len(coming) > 0 {
-		win.ask(coming)
 	}
 	return nil
 }
@@ -209,7 +192,7 @@ func (t *Transfer) exported(slot uint16, c handoff.Export) bool {
 		return false
 	}
 	now := tab.exported[slot].Load()
-	return now != nil && *now == c
+	return now != nil && now.Export == c
 }
 
 // importer counts what is kept for, and given to, one process.
@@ -223,7 +206,7 @@ type importer struct {
 	speed       meter
 	started     time.Time
 	last        int64 // ms: when an entry was given
-	// The latest batch, whose entries are nowhere else if it was lost.
+	// The latest batch. Its entries are behind the passes, also if it was lost.
 	answering sync.Mutex
 	number    uint64
 	answer    []byte
@@ -232,43 +215,64 @@ type importer struct {
 	packer packer
 }
 
-// beginExport exports a slot; l is nil if its entries are given.
-func (t *Transfer) beginExport(slot uint16, c handoff.Export, l *loan) {
-	had := uint64(t.Keys(slot))
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.addOutgoing(c.Peer, slot, &outgoing{loan: l}, had)
-	t.table().exported[slot].Store(&c)
+// export is the right of one process to fetch from a slot.
+type export struct {
+	handoff.Export
+	lent bool // it may leave out the entries that it has no room for
 }
 
-// addOutgoing notes a slot with so many keys for a taker. mu is held.
-func (t *Transfer) addOutgoing(to handoff.Peer, slot uint16, out *outgoing, had uint64) {
-	g := t.importers[to]
+// Export implements Slots.
+func (t *Transfer) Export(slot uint16, to handoff.Export, lent, standBy bool) {
+	t.table().exported[slot].Store(&export{to, lent})
+	if !standBy {
+		t.outgoingOf(slot, to)
+	}
+}
+
+// outgoingOf returns how far an export has come; nil unless the slot is exported like that. From the first call on,
+// the export shows in the figures.
+func (t *Transfer) outgoingOf(slot uint16, to handoff.Export) *outgoing {
+	had := uint64(t.Keys(slot))
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	e := t.table().exported[slot].Load()
+	if (e == nil) || (e.Export != to) {
+		return nil
+	}
+
+	g := t.importers[to.Peer]
 	if g == nil {
 		t.changes++
 		g = &importer{id: t.changes, started: time.Now(), outgoing: map[uint16]*outgoing{}}
-		t.importers[to] = g
+		t.importers[to.Peer] = g
 	}
-	g.slots++
-	g.had += had
-	g.outgoing[slot] = out
-	g.hot.Add(slot)
+	if g.outgoing[slot] == nil {
+		g.slots++
+		g.had += had
+		g.outgoing[slot] = &outgoing{lent: e.lent}
+		g.hot.Add(slot)
+	}
+	return g.outgoing[slot]
 }
 
-// endExport notes that an export has ended.
-func (t *Transfer) endExport(to handoff.Peer, slot uint16) {
+// EndExport implements Slots.
+func (t *Transfer) EndExport(slot uint16) {
+	tab := t.tables.Load()
+	if (tab == nil) || (tab.exported[slot].Load() == nil) {
+		return
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.removeOutgoing(to, slot)
-}
 
-// removeOutgoing runs under mu.
-func (t *Transfer) removeOutgoing(to handoff.Peer, slot uint16) {
-	delete(t.offers, slot)
+	to := tab.exported[slot].Swap(nil).Peer
 	g := t.importers[to]
 	if g == nil {
 		return
 	}
+
 	delete(g.outgoing, slot)
 	g.hot.Remove(slot)
 	if len(g.outgoing) == 0 {

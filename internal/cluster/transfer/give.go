@@ -18,12 +18,10 @@ const looksPerKey = 16
 
 // outgoing is how far RC.BATCH has come with an exported slot. One call at a time uses it.
 type outgoing struct {
-	loan *loan // nil if its entries are given; never replaced
-
-	passes   engine.Passes
-	stayed   int64 // entries that were sent and not removed
-	again    bool  // entries may lie behind the passes
-	repeated bool  // they have been completed before
+	lent   bool   // see export
+	window uint64 // of the taker, for which the passes are
+	passes engine.Passes
+	passed int64 // entries
 
 	selected atomic.Pointer[selection] // by RC.OVERLAP, which may come at any time
 }
@@ -38,12 +36,11 @@ type packer struct {
 	keys, bytes int // that the batch still has room for
 	leastWorth  int // of a lent entry that the taker would store
 	looks       int
-	looked      int // without repeated passes, which the taker must not take for progress
+	looked      int
 
 	// Of the present slot:
 	tx    *engine.Txn
 	out   *outgoing
-	keeps bool // its entries are lent, or a reserve
 	begun bool // the batch has only the first part of a collection
 
 	leftOut bool // some entries were beneath leastWorth
@@ -55,22 +52,22 @@ func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) e
 	if err != nil {
 		return err
 	}
-	pairs := n[4:]
+	slots := n[4:]
 	if n[1] == 0 {
 		return errors.New("RC.BATCH needs a number above 0")
 	}
+
 	var leastWorth uint64
-	if last := len(pairs) - 1; last%2 == 0 {
-		leastWorth = min(pairs[last], math.MaxUint8)
-		pairs = pairs[:last]
+	if last := len(slots) - 1; last%slotWords == 0 {
+		leastWorth = min(slots[last], math.MaxUint8)
+		slots = slots[:last]
 	}
-	if err := checkSlots(pairs); err != nil {
+	if err := checkSlots(slots); err != nil {
 		return err
 	}
+
 	by.Boot = n[0]
-	for pair := range slices.Chunk(pairs, 2) {
-		t.exportBackup(uint16(pair[0]), handoff.Export{Peer: by, Ask: pair[1]})
-	}
+	t.meet(by, slots)
 
 	t.once(by, n[1], w, func(g *importer) []byte {
 		p := &g.packer
@@ -78,7 +75,7 @@ func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) e
 		p.leastWorth = int(leastWorth)
 		p.keys = int(min(n[2], maxBatchKeys))
 		p.bytes = int(min(n[3], uint64(t.mostBytes())))
-		return p.answer(g, by, pairs)
+		return p.answer(by, slots)
 	})
 
 	return nil
@@ -95,15 +92,25 @@ func numbersOf(args [][]byte) ([]uint64, error) {
 	return n, nil
 }
 
-// checkSlots takes pairs of a slot and its Ask.
-func checkSlots(pairs []uint64) error {
-	for pair := range slices.Chunk(pairs, 2) {
-		if pair[0] >= handoff.MaxSlots {
-			return fmt.Errorf("slot %d is out of range", pair[0])
+// slotWords is how many numbers RC.BATCH has for each slot: itself, its Ask and the taker's window.
+const slotWords = 3
+
+func checkSlots(slots []uint64) error {
+	for words := range slices.Chunk(slots, slotWords) {
+		if (len(words) < slotWords) || (words[0] >= handoff.MaxSlots) {
+			return fmt.Errorf("slot %d is out of range, or lacks its Ask or window", words[0])
 		}
 	}
-
 	return nil
+}
+
+// meet begins the record of a taker whose exports have all stood by, so that its batches are remembered.
+func (t *Transfer) meet(by handoff.Peer, slots []uint64) {
+	for words := range slices.Chunk(slots, slotWords) {
+		if t.outgoingOf(uint16(words[0]), handoff.Export{Peer: by, Ask: words[1]}) != nil {
+			return
+		}
+	}
 }
 
 // batchShare is the part of the memory, as a divisor, that a batch may take. Several buffers of its size stay
@@ -120,7 +127,7 @@ func (t *Transfer) mostBytes() int {
 }
 
 // answer makes a batch, which is valid until the next.
-func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
+func (p *packer) answer(by handoff.Peer, asked []uint64) []byte {
 	r := report{allowance: p.t.allowance(), made: p.t.eng.Now(), boot: p.t.o.Boot}
 	began := time.Now()
 	p.looks = max(p.keys, busyKeys) * looksPerKey
@@ -130,9 +137,10 @@ func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
 
 	body := resp.Writer{Proto: 2, Buf: p.reply[:0]}
 	slots := 0
-	for ; 2*slots < len(pairs) && !p.full(); slots++ {
-		slot := uint16(pairs[2*slots])
-		left, tier := p.packSlot(g, slot, handoff.Export{Peer: by, Ask: pairs[2*slots+1]})
+	for ; slotWords*slots < len(asked) && !p.full(); slots++ {
+		words := asked[slotWords*slots:]
+		slot := uint16(words[0])
+		left, tier := p.packSlot(slot, handoff.Export{Peer: by, Ask: words[1]}, words[2])
 		p.writeSlot(&body, slot, left, tier)
 	}
 
@@ -172,44 +180,34 @@ func (p *packer) writeSlot(w *resp.Writer, slot uint16, left int64, tier engine.
 	}
 }
 
-// lends tells whether the entries of the present slot are a loan.
-func (p *packer) lends() bool { return p.keeps && !p.out.loan.isReserve() }
-
 func (p *packer) full() bool { return p.keys <= 0 || p.bytes <= 0 || p.looks <= 0 }
 
 // packSlot fills p.entries from the present tier of a slot. It returns the keys that are left and their tier.
-func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int64, tier engine.Tier) {
+func (p *packer) packSlot(slot uint16, to handoff.Export, window uint64) (left int64, tier engine.Tier) {
 	t := p.t
 	p.entries = p.entries[:0]
 	p.begun = false
 	p.leftOut = false
-
-	t.mu.Lock()
-	p.out = g.outgoing[slot]
-	p.keeps = p.out != nil && p.out.loan != nil
-	exported := p.out != nil && t.exported(slot, to)
-	t.mu.Unlock()
-	if !exported {
+	p.out = t.outgoingOf(slot, to)
+	if p.out == nil {
 		return -1, engine.TierCold
 	}
 
-	if p.keeps && p.out.selected.Load().isEmpty() {
+	if p.out.selected.Load().isEmpty() {
 		t.hotGiven(to.Peer, slot)
 		return 0, engine.TierCold
 	}
 
-	// What this node is still importing itself can slip in behind a pass. One more pass finds it, but only
-	// among entries that go when they are sent.
-	if t.Window(slot) != nil {
-		if p.keeps {
-			return max(1, t.Keys(slot)), engine.TierCold
-		}
-		p.out.again = true
+	// A taker that has merged the slot again has refused the batch that was under way.
+	if p.out.window != window {
+		p.out.window = window
+		p.out.passes = engine.Passes{}
+		p.out.passed = 0
 	}
 
 	keys := p.keys
 	bytes := p.bytes
-	exported = p.finishPass(slot, to)
+	exported := p.finishPass(slot, to)
 	t.given(to.Peer, keys-p.keys, bytes-p.bytes)
 	if !exported {
 		return -1, engine.TierCold
@@ -219,23 +217,17 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 	if passes.Tier() > engine.TierHot {
 		t.hotGiven(to.Peer, slot)
 	}
-	if passes.Tier() == engine.Tiers && p.out.again {
-		p.out.again = false
-		p.out.repeated = true
-		passes.Repeat()
-	}
 	if passes.Tier() == engine.Tiers && !p.begun {
 		return 0, engine.TierCold
 	}
 
-	return max(1, t.Keys(slot)-p.out.stayed), min(passes.Tier(), engine.TierCold)
+	return max(1, t.Keys(slot)-p.out.passed), min(passes.Tier(), engine.TierCold)
 }
 
 // finishPass goes on until the tier ends or the batch is full. It returns false if the export has ended.
 func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 	passes := &p.out.passes
-	p.visitor.Hotter = !p.keeps
-	if (p.lends() && p.leastWorth > engine.WorthOfOneRead) || p.out.selected.Load().isSparse() {
+	if (p.out.lent && p.leastWorth > engine.WorthOfOneRead) || p.out.selected.Load().isSparse() {
 		passes.Merge()
 	}
 
@@ -249,9 +241,7 @@ func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 		p.tx.Unlock()
 
 		p.looks -= looked
-		if !p.out.repeated {
-			p.looked += looked
-		}
+		p.looked += looked
 	}
 
 	return true
@@ -259,15 +249,11 @@ func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 
 // visit implements engine.Visitor.
 func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bool) {
+	p.out.passed++
 	if !p.out.selected.Load().has(name) {
-		if p.keeps {
-			p.out.stayed++
-		}
-		return !p.keeps
+		return false
 	}
-
-	if p.lends() && p.t.eng.Beneath(p.leastWorth, name, it, heat) {
-		p.out.stayed++
+	if p.out.lent && p.t.eng.Beneath(p.leastWorth, name, it, heat) {
 		p.leftOut = true
 		return false
 	}
@@ -277,17 +263,11 @@ func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bo
 		return false
 	}
 
-	e.kept = e.more && !p.keeps
 	p.entries = e.pack(p.entries)
 	p.keys--
 	p.bytes -= len(name) + len(e.value)
 	p.begun = p.begun || e.more
-	p.out.again = p.out.again || e.kept
-	if p.keeps {
-		p.out.stayed++
-	}
-
-	return !p.keeps && !e.more
+	return false
 }
 
 // hotGiven notes that the hot keys of a slot have been sent.

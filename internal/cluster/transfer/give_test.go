@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -63,7 +62,7 @@ func TestColdKeysCameBeforeTheHotKeysOfOtherSlots(t *testing.T) {
 			if sent := int(p.giver.Figures().Given); got != want || sent != want[0]+want[1]+want[2] {
 				t.Errorf("seed %d: %d keys were sent, and %v of %v have come", seed, sent, got, want)
 			}
-			if kept := p.giver.Keys(0) > 0; kept != p.lend {
+			if p.giver.Keys(0) != int64(sizes[0]) {
 				t.Errorf("seed %d: the giver has %d keys", seed, p.giver.Keys(0))
 			}
 		})
@@ -86,29 +85,11 @@ func TestAnIdleMoveKeptToTheFloor(t *testing.T) {
 	})
 }
 
-// The giver waits for the slot itself, and has an entry that it cannot send.
-func TestAWaitingGiverIsNotAskedWithoutPause(t *testing.T) {
-	within(t, func(t *testing.T, p *pair) {
-		p.set("expired", "v", time.Millisecond)
-		pass(time.Second)
-		p.giver.SetPaused(true)
-		p.giver.Import(p.slot, handoff.Import{From: export(peer(2, 1), 1)})
-
-		p.begin()
-		p.taker.SetPaused(false)
-		pass(time.Second)
-
-		if calls := p.taker.batches.Load(); calls > 60 || !p.taker.Open() {
-			t.Errorf("%d calls in a second, %d windows", calls, p.taker.WindowsOpen())
-		}
-	})
-}
-
 func TestPackedEntries(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		want := entry{key: fmt.Append(nil, r.Int()), value: make([]byte, r.IntN(300)), ttl: r.Int64(), heat: engine.Heat(r.Uint32()),
-			typ: engine.Type(r.IntN(engine.MaxTypes)), paged: r.IntN(2) == 0, kept: r.IntN(2) == 0}
+			typ: engine.Type(r.IntN(engine.MaxTypes)), paged: r.IntN(2) == 0}
 		packed := want.pack(nil)
 
 		var got entry

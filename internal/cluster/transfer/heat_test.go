@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -30,9 +29,7 @@ func TestEntriesMovedWithoutTheirHeat(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.giver.SetServing(p.slot, false)
-		p.giver.Export(p.slot, p.to)
-		p.taker.Import(p.slot, handoff.Import{From: p.from, InSync: true})
+		p.beginOnto()
 		p.taker.Pull(p.taker.Window(p.slot), [][]byte{[]byte("pulled")}, time.Second)
 		p.taker.SetPaused(false)
 		pass(100 * time.Millisecond)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
 const (
@@ -36,12 +38,10 @@ func (p *pair) lendHotAndCold(own int, in handoff.Import) (sent, hot int) {
 		}
 	}
 
-	p.giver.SetServing(p.slot, false)
-	p.giver.Lend(p.slot, p.to)
+	p.lend = true
 	in.From = p.from
-	in.Lent = true
-	p.taker.Import(p.slot, in)
-	p.taker.SetServing(p.slot, true)
+	in.Copy.Marks |= reconcile.Lent
+	p.beginWith(in)
 	p.taker.SetPaused(false)
 	pass(5 * time.Second)
 
@@ -62,12 +62,13 @@ func TestLentEntriesWereSentOnlyToBeRefused(t *testing.T) {
 		in   handoff.Import
 		sent int
 	}{
-		"a full taker":              {full, handoff.Import{}, lentHot},
-		"a taker with room":         {100, handoff.Import{}, all},
-		"entries that replace some": {full, handoff.Import{Replace: true}, all},
+		"a full taker":                   {full, handoff.Import{Judge: judgeOf(0)}, lentHot},
+		"a taker with room":              {100, handoff.Import{Judge: judgeOf(0)}, all},
+		"a link has to hear of old ones": {full, handoff.Import{Judge: judgeOf(changes.Changed, "other"), Copy: reconcile.Copy{Marks: reconcile.Live}}, all},
 	} {
 		within(t, func(t *testing.T, p *pair) {
 			var refused []handoff.Range
+			p.taker.o.Linked = func() bool { return true }
 			p.giver.o.OnImported = func(_ handoff.Export, _, noRoom []handoff.Range) { refused = noRoom }
 
 			sent, hot := p.lendHotAndCold(c.own, c.in)

@@ -68,11 +68,11 @@ func (s *source) tellOverlaps() (keys int64, more bool) {
 	for i, w := range work {
 		if s.wantsSums(w.slot) {
 			groups := int(min(2*max(t.Keys(w.slot), maxHave), maxGroups))
-			args = w.appendOverlap(args, bySums, t.sumKeys(w.slot, groups))
+			args = w.appendOverlap(args, bySums, t.sumKeys(w.slot, groups, w.isRenewed))
 			continue
 		}
 
-		named[i] = t.nameKeys(w.slot, &names)
+		named[i] = t.nameKeys(w, &names)
 		fingerprints := make([]uint64, len(named[i]))
 		for n, k := range named[i] {
 			fingerprints[n] = k.fingerprint
@@ -96,9 +96,11 @@ func (s *source) tellOverlaps() (keys int64, more bool) {
 }
 
 // nameKeys returns up to maxHave keys of a slot, by their fingerprints. names is room that many of them share.
-func (t *Transfer) nameKeys(slot uint16, names *[]byte) (keys []namedKey) {
+// Those that may have been renewed are left out, so that they come.
+func (t *Transfer) nameKeys(w *Window, names *[]byte) (keys []namedKey) {
+	slot := w.slot
 	note := func(name []byte) {
-		if len(keys) == maxHave {
+		if (len(keys) == maxHave) || w.isRenewed(name) {
 			return
 		}
 		if len(name) > cap(*names)-len(*names) {
@@ -223,7 +225,6 @@ func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint64) 
 	if out == nil {
 		return nil
 	}
-	complete := t.Window(slot) == nil // else more entries will come, of which no list can speak
 
 	var sent, skipped []uint64
 	heats := make([]engine.Heat, len(named))
@@ -242,9 +243,7 @@ func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint64) 
 		}
 	})
 
-	if complete {
-		out.selected.Store(newSelection(sent, skipped))
-	}
+	out.selected.Store(newSelection(sent, skipped))
 
 	return heats
 }
@@ -257,16 +256,4 @@ func newSelection(sent, skipped []uint64) *selection {
 	slices.Sort(s.listed)
 
 	return s
-}
-
-// outgoingOf returns nil unless a slot is exported like that.
-func (t *Transfer) outgoingOf(slot uint16, to handoff.Export) *outgoing {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	if g := t.importers[to.Peer]; g != nil && t.exported(slot, to) {
-		return g.outgoing[slot]
-	}
-
-	return nil
 }

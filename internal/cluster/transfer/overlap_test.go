@@ -5,10 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
+
+// beginOnto is begin for a taker that has current entries already.
+func (p *pair) beginOnto() {
+	in := p.source()
+	in.Own = judgeOf(0)
+	p.beginWith(in)
+}
 
 // moveOnto gives the taker some of the giver's keys, and runs the whole move. It returns how many keys were sent.
 func (p *pair) moveOnto(has []string) int {
@@ -19,14 +25,7 @@ func (p *pair) moveOnto(has []string) int {
 		}
 	}
 
-	p.giver.SetServing(p.slot, false)
-	if p.lend {
-		p.giver.Lend(p.slot, p.to)
-	} else {
-		p.giver.Export(p.slot, p.to)
-	}
-
-	p.taker.Import(p.slot, handoff.Import{From: p.from, Overlaps: true})
+	p.beginOnto()
 	p.taker.SetPaused(false)
 	pass(5 * time.Second)
 	if p.taker.Open() {
@@ -52,7 +51,7 @@ func TestKeysThatTheTakerHadWereSentAgain(t *testing.T) {
 				if sent := p.moveOnto(keys[:had]); sent != all-had || p.taker.Keys(p.slot) != all {
 					t.Errorf("lend %t: with %d keys there, %d were sent and %d are there now", lend, had, sent, p.taker.Keys(p.slot))
 				}
-				if left := p.giver.Keys(p.slot); (lend && left != all) || (!lend && left != 0) {
+				if left := p.giver.Keys(p.slot); left != all {
 					t.Errorf("lend %t: the giver has %d keys left", lend, left)
 				}
 			})

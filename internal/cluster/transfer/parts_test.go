@@ -80,7 +80,7 @@ func TestALargeCollectionAppearsWithItsLastPart(t *testing.T) {
 			p.begin()
 			p.taker.SetPaused(false)
 			pass(time.Second)
-			if !p.hasLarge(p.taker) || p.hasLarge(p.giver) != lend || parts != 7 || p.taker.Open() {
+			if !p.hasLarge(p.taker) || !p.hasLarge(p.giver) || parts != 7 || p.taker.Open() {
 				t.Errorf("lent %v: %d parts; taken %v, kept %v", lend, parts, p.hasLarge(p.taker), p.hasLarge(p.giver))
 			}
 		})

@@ -9,9 +9,9 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
-// After restarts, parts of a slot can wait at several nodes. The slot imports from one source at
+// Several holders can have entries of a slot that the others lack. The slot imports from one source at
 // a time and queues the others. They share the engine's window, so a key that was touched while
-// it imported from the first is refused from the last too, unless that came by a later merge (Engine.RenewWindow).
+// it imported from the first is refused from the last too.
 
 // imports returns the open window of a slot and the queued ones.
 func (t *Transfer) imports(slot uint16) []*Window {
@@ -25,7 +25,10 @@ func (t *Transfer) imports(slot uint16) []*Window {
 
 // takes runs under mu.
 func (t *Transfer) takes(slot uint16, from handoff.Export) bool {
-	is := func(w *Window) bool { return w != nil && (w.From == from || w.Backup == from) }
+	isFrom := func(in handoff.Import) bool { return in.From == from }
+	is := func(w *Window) bool {
+		return (w != nil) && (isFrom(w.Import) || slices.ContainsFunc(w.Backups, isFrom))
+	}
 	return is(t.Window(slot)) || slices.ContainsFunc(t.queued[slot], is)
 }
 
@@ -39,8 +42,8 @@ func (t *Transfer) dequeue(slot uint16) *Window {
 	}
 	if t.closed || !t.eng.Window(slot).Open {
 		for _, w := range queue {
-			t.decline(slot, handoff.Export{Peer: w.From.Peer, Ask: w.answeredAsk()})
-			t.releaseBackup(w)
+			t.decline(slot, w.From)
+			t.releaseBackups(w)
 		}
 		return nil
 	}

@@ -15,7 +15,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -62,7 +64,7 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 // newPair makes a pair that has not begun: fill the giver, then begin.
 func newPair(tb testing.TB) *pair {
 	p := &pair{tb: tb, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
-		from: export(peer(0, 1), 5), to: export(peer(1, 1), 5)}
+		from: exportTo(peer(0, 1), 5), to: exportTo(peer(1, 1), 5)}
 	p.giver = New(Options{Engine: newEngine(tb, engine.Options{Seed: 1}), Boot: 1, OnImported: p.imported})
 	p.taker = New(Options{Engine: newEngine(tb, engine.Options{Seed: 2}), Boot: 1, Send: p.send})
 	p.taker.SetPaused(true)
@@ -87,14 +89,34 @@ func (p *pair) set(key, value string, ttl time.Duration) {
 }
 
 func (p *pair) begin() {
+	p.beginWith(p.source())
+}
+
+// beginWith exports the slot, and has the taker serve it with a window.
+func (p *pair) beginWith(sources ...handoff.Import) {
 	p.giver.SetServing(p.slot, false)
-	if p.lend {
-		p.giver.Lend(p.slot, p.to)
-	} else {
-		p.giver.Export(p.slot, p.to)
-	}
-	p.taker.Import(p.slot, handoff.Import{From: p.from})
+	p.giver.Export(p.slot, p.to, p.lend, false)
+	p.taker.Import(p.slot, sources)
 	p.taker.SetServing(p.slot, true)
+}
+
+// source is the giver, none of whose entries is outdated.
+func (p *pair) source() handoff.Import {
+	return handoff.Import{From: p.from, Judge: judgeOf(0), Copy: reconcile.Copy{Marks: reconcile.Lent.If(p.lend)}}
+}
+
+// judgeOf is for a copy that has missed one change of each key.
+func judgeOf(kind changes.Kind, keys ...string) *changes.Judge {
+	writer := changes.Writer{Process: 1, Since: 1}
+	own := new(changes.History)
+	own.Advance(writer, 2)
+
+	later := own.Clone()
+	for _, key := range keys {
+		later.Note(writer, 3, changes.Record{Key: uint64(engine.Fingerprint([]byte(key))), Kind: kind})
+	}
+
+	return own.JudgedBy(later)
 }
 
 // done is what the source was told of.
@@ -126,7 +148,7 @@ func (p *pair) wait(ctx context.Context, of *time.Duration) error {
 	}
 }
 
-// send carries a command to the giver, which then forgets the keys of RC.TAKE, as if a batch had taken them.
+// send carries a command to the giver.
 func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]byte, space *resp.Space) (resp.Value, error) {
 	calls, delay := &p.manies, &p.batch
 	if urgent {
@@ -141,9 +163,6 @@ func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]b
 		return resp.Value{}, err
 	}
 	v := p.serve(p.to.Peer, args)
-	if urgent && v.Kind != resp.Error {
-		p.giver.RemoveKeys(p.slot, args[4:])
-	}
 	return space.Clone(v), p.wait(ctx, delay)
 }
 
@@ -177,7 +196,7 @@ func peer(i byte, boot uint64) handoff.Peer {
 	return handoff.Peer{ID: topology.NodeID{i + 1}, Boot: boot}
 }
 
-func export(p handoff.Peer, ask uint64) handoff.Export { return handoff.Export{Peer: p, Ask: ask} }
+func exportTo(p handoff.Peer, ask uint64) handoff.Export { return handoff.Export{Peer: p, Ask: ask} }
 
 // pullWait is the patience of get.
 const pullWait = 10 * time.Millisecond
@@ -225,8 +244,8 @@ func TestPull(t *testing.T) {
 		p.set("k", "v", 0)
 		p.begin()
 		p.want("k", "v")
-		if n := p.giver.Keys(p.slot); n != 0 {
-			t.Errorf("the giver has %d keys", n)
+		if n := p.giver.Keys(p.slot); n != 1 {
+			t.Errorf("the giver has %d keys, want it to keep the one that was fetched", n)
 		}
 		p.want("none", "")
 		p.want("none", "")
@@ -251,7 +270,7 @@ func TestDeclineKeepsTheWindow(t *testing.T) {
 			t.Errorf("the source was told that %v is done", told)
 		}
 		p.want("k", "v")
-		p.taker.Decline(p.slot, export(p.from.Peer, p.from.Ask+1))
+		p.taker.Decline(p.slot, exportTo(p.from.Peer, p.from.Ask+1))
 		<-time.After(time.Second)
 		if told := p.done(); len(told) != 1 {
 			t.Errorf("the source was told %v", told)
@@ -259,8 +278,6 @@ func TestDeclineKeepsTheWindow(t *testing.T) {
 	})
 }
 
-// TestRequestsShareAFlight: this source forgets what it hands over; whoever asks
-// second must not take its "none" for the truth.
 func TestRequestsShareAFlight(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
 		p.set("k", "v", 0)
@@ -280,28 +297,18 @@ func TestRequestsShareAFlight(t *testing.T) {
 	})
 }
 
-// TestNoneWhileBatchIsUnderWay: a batch has the key; the source, asked for it
-// meanwhile, has it no more.
-func TestNoneWhileBatchIsUnderWay(t *testing.T) {
-	for _, refused := range []bool{false, true} {
-		t.Run(fmt.Sprintf("the slot is empty by then: %v", refused), func(t *testing.T) {
-			within(t, func(t *testing.T, p *pair) {
-				for range 3 { // a hot key comes with the first batch
-					p.set("k", "v", 0)
-				}
-				p.begin()
-				p.slow(time.Millisecond, 8*time.Millisecond)
-				p.taker.SetPaused(false)
-				time.AfterFunc(5*time.Millisecond, func() {
-					if refused {
-						p.giver.DropSlot(p.slot, handoff.NotHandedOver)
-					}
-				})
-				pass(5*time.Millisecond + 1)
-				p.want("k", "v")
-			})
-		})
-	}
+// TestRequestWhileBatchIsUnderWay: a batch has the key, and a request asks for it meanwhile.
+func TestRequestWhileBatchIsUnderWay(t *testing.T) {
+	within(t, func(t *testing.T, p *pair) {
+		for range 3 { // a hot key comes with the first batch
+			p.set("k", "v", 0)
+		}
+		p.begin()
+		p.slow(time.Millisecond, 8*time.Millisecond)
+		p.taker.SetPaused(false)
+		pass(5*time.Millisecond + 1)
+		p.want("k", "v")
+	})
 }
 
 // TestFlightOutlivesEmptySource: a batch finds the source empty while the last key
@@ -337,7 +344,9 @@ func TestLateAnswers(t *testing.T) {
 		"deleted":          {func(p *pair) { _, _ = p.taker.eng.Delete(p.slot, []byte("k")) }, ""},
 		"flushed":          {func(p *pair) { p.taker.eng.Flush() }, ""},
 		"another window": {func(p *pair) {
-			p.taker.Import(p.slot, handoff.Import{Afresh: true, From: export(p.from.Peer, 6)})
+			p.from.Ask++
+			p.taker.EndImports(p.slot)
+			p.taker.Import(p.slot, []handoff.Import{p.source()})
 		}, ""},
 		"dropped": {func(p *pair) { p.taker.DropSlot(p.slot, handoff.NotHandedOver) }, ""},
 	} {
@@ -369,9 +378,9 @@ func TestOnlyTheExport(t *testing.T) {
 		p.set("k", "v", 0)
 		p.begin()
 		for name, c := range map[string]handoff.Export{
-			"another Ask":     export(p.to.Peer, 6),
-			"another process": export(peer(1, 2), 5),
-			"another node":    export(peer(2, 1), 5),
+			"another Ask":     exportTo(p.to.Peer, 6),
+			"another process": exportTo(peer(1, 2), 5),
+			"another node":    exportTo(peer(2, 1), 5),
 		} {
 			if !p.refuses(c) {
 				t.Errorf("%s is not refused", name)
@@ -418,7 +427,7 @@ func TestTimeToLive(t *testing.T) {
 	}
 }
 
-// TestTransferAll: everything comes unasked, then both forget the move.
+// TestTransferAll: everything comes unasked, then the giver hears that it may drop them.
 func TestTransferAll(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
 		const keys = 3000
@@ -440,7 +449,7 @@ func TestTransferAll(t *testing.T) {
 			t.Errorf("%.0f keys/s in %v", rate, took)
 		}
 		pass(time.Second)
-		if n := p.taker.Keys(p.slot); n != keys || p.giver.Keys(p.slot) != 0 {
+		if n := p.taker.Keys(p.slot); (n != keys) || (p.giver.Keys(p.slot) != keys) {
 			t.Errorf("%d keys came, %d stayed", n, p.giver.Keys(p.slot))
 		}
 		if f := p.taker.Figures(); f.Moved != keys || f.Windows != 0 || f.MovedBytes == 0 || len(p.taker.Changes()) != 0 {

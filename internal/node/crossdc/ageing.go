@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -77,8 +78,8 @@ func (s *Service) ageSlots(now moment) {
 			continue
 		}
 		if !order.lenient {
-			s.eng.AddChanges(slot, order.asChanges(now)) // a member that is away may bring further entries back
-			s.eng.DropWithheld(slot)                     // they could not be given a deadline
+			s.eng.AddChanges(slot, order.asChanges(s.eng.Stamps().Now(s.eng.Now()))) // a member that is away may bring further entries back
+			s.eng.DropWithheld(slot)                                                 // they could not be given a deadline
 		}
 		changed, kept := s.ageSlot(slot, &order, unread && order.toAge == lost)
 		s.locked(slot, func(tx *engine.Txn, st *slotState) {
@@ -100,12 +101,12 @@ func (s *Service) ageSlots(now moment) {
 }
 
 // asChanges is an order to age as the change log has it.
-func (st *slotState) asChanges(now moment) (c engine.Changes) {
+func (st *slotState) asChanges(now changes.Stamp) (c changes.Changes) {
 	if st.toAge != 0 {
-		c.Unlisted = now.Milliseconds()
+		c.Removals = append(c.Removals, changes.Removal{Scope: changes.Everything, Stamp: now})
 	}
 	for _, db := range st.dbsToAge {
-		c.FlushedDBs = append(c.FlushedDBs, engine.DBFlush{DB: db, At: now.Milliseconds()})
+		c.Removals = append(c.Removals, changes.Removal{Scope: engine.Prefix{DB: db}.Scope(), Stamp: now})
 	}
 	return c
 }

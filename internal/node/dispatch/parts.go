@@ -95,7 +95,7 @@ type Barrier interface {
 	// A flush also concerns what this node keeps for others.
 	Flushed()
 	FlushingDB(db engine.DB)
-	DropCopies(keep func(slot uint16, of handoff.Peer) bool)
+	PauseStreams()
 }
 
 // Replicas is the part of replica.Receiver that tells how old the copies on this node are.

@@ -23,7 +23,7 @@ func acceptsAnyAge(s Session) bool { return s.ReadOnly() && !s.ReadsFresh() && !
 func (d *Dispatcher) hasCopyWithin(slot uint16, age int64) bool {
 	owner, ok := d.cluster.Barrier.Copies().Of(slot)
 
-	return ok && (d.cluster.Replicas.CurrentWithin(owner, age) || d.bridgesRestart(owner, slot, age))
+	return ok && !d.cluster.Barrier.Copies().Doubtful(slot) && (d.cluster.Replicas.CurrentWithin(owner, age) || d.bridgesRestart(owner, slot, age))
 }
 
 // replicaAge is by how many ms a copy that answers may be behind; 0: there is no limit.
@@ -63,13 +63,18 @@ func (d *Dispatcher) answerFromCopy(r *request) bool {
 	tx := d.eng.LockAny(r.slot)
 	tx.Select(r.db)
 	bridging := inherited && !fed && all.Inherited(r.slot)
-	has := bridging || (tx.IsReplica() && (last || !all.Reserve(r.slot)))
+	has := bridging || (!tx.Serving() && !all.Doubtful(r.slot))
 	for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
 		has = has && (last || tx.Has(r.args[k]))
 	}
 	if still, ok := all.Of(r.slot); !has || !ok || still != of {
 		tx.Unlock()
 		return false
+	}
+
+	// A move sends entries by their heat, and would miss one that gets hotter meanwhile.
+	if all.MayGive(r.slot) {
+		tx.LeaveRecency()
 	}
 
 	// With mayWait even on an event loop, since the caller cannot take a long read back.
@@ -85,7 +90,7 @@ func (d *Dispatcher) answerFromCopy(r *request) bool {
 func (d *Dispatcher) bridgesRestart(of handoff.Peer, slot uint16, age int64) bool {
 	all := d.cluster.Barrier.Copies()
 	owner := d.cluster.Routes().View.OwnerMember(slot)
-	if owner == nil || owner.ID != of.ID || all.Lagging(slot) {
+	if owner == nil || owner.ID != of.ID || all.Doubtful(slot) {
 		return false
 	}
 
@@ -103,7 +108,7 @@ func (d *Dispatcher) isLatest(of handoff.Peer, slot uint16) (latest, last bool) 
 	p := d.cluster.Routes()
 	owner := p.View.OwnerMember(slot)
 	switch {
-	case (owner == nil) || d.cluster.Barrier.Copies().Lagging(slot):
+	case (owner == nil) || d.cluster.Barrier.Copies().Doubtful(slot):
 		return false, false
 	case owner.ID == p.Self.ID:
 		i, in := p.View.Index(of.ID)

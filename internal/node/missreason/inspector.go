@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -104,19 +105,35 @@ func (w *Inspector) Inspect(name []byte) Evidence {
 	t := evidenceOf(w.eng.Trace(slot, name))
 	t.OtherDBs = w.otherDatabases(slot, name)
 	t.State = w.barrier.Copies().State(slot).String()
-	h := w.barrier.History(slot)
-	for _, term := range h.Terms {
-		t.Holders = append(t.Holders, int64(term.Process))
+	losses := []changes.Loss{w.transfer.CutOff(slot)}
+	if h := w.barrier.Copies().History(slot); h != nil {
+		t.Holders = holdersOf(h)
+		losses = append(losses, h.Loss)
 	}
-	for _, g := range append(slices.Clip(h.Gaps), w.transfer.CutOff(slot)) {
-		if g.Holder.Process != 0 && g.At > t.Loss.At {
-			t.Loss = Loss{int64(g.Holder.Process), g.At, g.Copied}
+	for _, l := range losses {
+		if at := w.eng.Stamps().MillisOf(l.At); (l.Process != 0) && (at > t.Loss.At) {
+			t.Loss = Loss{int64(l.Process), at, l.Copied}
 		}
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t.Started, t.Gone = w.started, slices.Clone(w.gone)
 	return t
+}
+
+// maxHolders bounds Evidence.Holders.
+const maxHolders = 8
+
+// holdersOf returns the latest processes that have served a slot, the oldest first.
+func holdersOf(h *changes.History) (processes []int64) {
+	for last := range h.Position().Dots() {
+		process := int64(last.Writer.Process)
+		if last.Stamp > last.Writer.Since { // the others only name a doubt
+			processes = append(slices.DeleteFunc(processes, func(p int64) bool { return p == process }), process)
+		}
+	}
+	return processes[max(len(processes)-maxHolders, 0):]
 }
 
 // otherDatabases looks in those that have keys, and in the usual ones, whose last key may have expired.

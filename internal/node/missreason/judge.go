@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
@@ -99,7 +98,7 @@ func (h *hearing) decide(w *controlapi.Why) {
 
 // held reports whether a member may have served the slot.
 func (h *hearing) held(m Member) bool {
-	return m == h.owner || slices.Contains(h.owner.Holders, m.Process) || len(h.owner.Holders) >= reconcile.MaxTerms
+	return m == h.owner || slices.Contains(h.owner.Holders, m.Process) || len(h.owner.Holders) >= maxHolders
 }
 
 // reach says how far back the records of the slot's holders go: when the first of them started,
@@ -119,7 +118,7 @@ func (h *hearing) reach() (started, forgot, missing int64) {
 			missing = max(missing, h.gone(p).At, started)
 		}
 	}
-	if len(h.owner.Holders) >= reconcile.MaxTerms { // there may have been more
+	if len(h.owner.Holders) >= maxHolders { // there may have been more
 		missing = max(missing, started)
 	}
 	return started, forgot, missing

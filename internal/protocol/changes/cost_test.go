@@ -48,7 +48,7 @@ func TestTrimmingGivesMemoryBack(t *testing.T) {
 
 	h.Trim(upTo)
 
-	if got := cap(h.logs[owner].records); got > 4 {
+	if got := cap(h.logs.of(owner).records); got > 4 {
 		t.Errorf("a log of one record has room for %d", got)
 	}
 }

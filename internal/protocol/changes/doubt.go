@@ -15,6 +15,48 @@ type Doubt struct {
 	Scope  Scope
 	Hides  bool  // the entries are misses; otherwise they are served, and fade
 	before Stamp // it spares entries that were set or created at this stamp or later
+
+	// The rest tells the holder when to end it.
+	Cause Cause
+	Of    uint64 // the node of Standstill, the process of Stop
+	Since Stamp  // when the Standstill began
+	Due   Stamp  // when the entries must be gone; 0: it concerns none yet
+}
+
+// Cause is the reason for a Doubt.
+type Cause uint8
+
+const (
+	// Unlisted says that a log was trimmed.
+	Unlisted Cause = iota
+
+	// Vanished says that the Writer of the Doubt's Dot may have made changes that no copy has.
+	Vanished
+
+	// Standstill says that the holder did not run, and anybody may have served in its place.
+	Standstill
+
+	// Stop says that the entries come from a file which is not verified.
+	Stop
+)
+
+// Before returns from which stamp on the entries that are set or created are beyond the Doubt.
+func (d Doubt) Before() Stamp { return d.before }
+
+// EditDoubts lets a function change the Hides and Due of each Doubt.
+func (h *History) EditDoubts(edit func(d *Doubt)) {
+	for i := range h.doubts {
+		edit(&h.doubts[i])
+	}
+}
+
+// Suspect puts the entries from before a stamp in doubt, in this copy and in those that learn from it. name is a Writer
+// that changes nothing. Other copies, which have never listed it, lose nothing when the Doubt is enforced.
+func (h *History) Suspect(name Writer, before Stamp, d Doubt) {
+	h.Follow(name)
+	d.At = name.first()
+	d.before = before
+	h.insertDoubt(d)
 }
 
 // notBegun is Doubt.before until an owner serves with the Doubt.
@@ -43,21 +85,9 @@ func (h *History) Follow(owner Writer) {
 // That needs no rule of its own. The Doubt has the owner's first Dot, which every follower has seen.
 func (h *History) Await(owner Writer) Dot {
 	h.Follow(owner)
-	h.insertDoubt(Doubt{At: owner.first(), Hides: true, before: notBegun})
+	h.insertDoubt(Doubt{At: owner.first(), Hides: true, before: notBegun, Cause: Vanished})
 
 	return owner.first()
-}
-
-// hasFollowed tells whether h has been a follower of a Writer or has met one, and does not await it.
-func (h *History) hasFollowed(w Writer) bool {
-	_, awaits := findDoubt(h.doubts, w.first())
-
-	return !awaits && (h.position.Last(w) > 0)
-}
-
-// Fade marks the entries that the owner has now in a scope. It removes them little by little, and then calls Enforce.
-func (h *History) Fade(owner Writer, now Stamp, scope Scope) Dot {
-	return h.doubt(owner, now, Doubt{Scope: scope, before: notBegun})
 }
 
 func (h *History) doubt(owner Writer, now Stamp, d Doubt) Dot {
@@ -71,14 +101,6 @@ func (h *History) doubt(owner Writer, now Stamp, d Doubt) Dot {
 func (h *History) insertDoubt(d Doubt) {
 	if i, has := findDoubt(h.doubts, d.At); !has {
 		h.doubts = slices.Insert(h.doubts, i, d)
-	}
-}
-
-// Show lets the entries that a Doubt hides be served, and fade. The Doubt keeps its name, so whatever would
-// have ended it still does.
-func (h *History) Show(at Dot) {
-	if i, has := findDoubt(h.doubts, at); has {
-		h.doubts[i].Hides = false
 	}
 }
 
@@ -97,8 +119,12 @@ func (h *History) Enforce(owner Writer, now Stamp, at Dot) {
 
 	stamp := h.Advance(owner, now)
 	s := sweep{stamp: stamp, kind: removal, scope: h.doubts[i].Scope, before: h.doubts[i].before}
-	if at == at.Writer.first() {
+	switch h.doubts[i].Cause {
+	case Vanished:
 		s.kind = writeOff
+		s.lost = at.Writer
+	case Standstill, Stop:
+		s.kind = ofFollowers
 		s.lost = at.Writer
 	}
 
@@ -113,6 +139,7 @@ func uniteDoubts(a, b *History) (united []Doubt) {
 		if has {
 			united[i].before = min(united[i].before, d.before)
 			united[i].Hides = united[i].Hides && d.Hides
+			united[i].Due = min(cmp.Or(united[i].Due, d.Due), cmp.Or(d.Due, united[i].Due))
 		} else {
 			united = slices.Insert(united, i, d)
 		}
@@ -126,6 +153,18 @@ func (h *History) doubtsNotEndedBy(other *History) []Doubt {
 		last := Dot{d.At.Writer, h.position.Last(d.At.Writer)}
 		_, has := findDoubt(other.doubts, d.At)
 
-		return !has && (other.position.seenOf(last) >= d.At.Stamp)
+		followed := (d.Cause == Vanished) && other.HasFollowed(d.At.Writer)
+		return followed || (!has && (other.position.seenOf(last) >= d.At.Stamp))
+	})
+}
+
+// HasFollowed tells whether h has been a follower of a Writer or has met one, and does not await it.
+//
+// A member that only agrees does not learn when the asker opens the slot. But a process takes all that it knows of
+// a slot from one of its Writers to the next, so any stamp of that process from Since on will do.
+func (h *History) HasFollowed(w Writer) bool {
+	return slices.ContainsFunc(h.position.last, func(last Dot) bool {
+		_, isName := findDoubt(h.doubts, last.Writer.first())
+		return (last.Writer.Process == w.Process) && (last.Stamp >= w.Since) && !isName
 	})
 }

@@ -117,7 +117,7 @@ func TestTrimmingLeavesOneFloorThatReachesAsFarAsAnyOfItsSweeps(t *testing.T) {
 	if got := verdictOf(apart, h, other); !got.Outdated {
 		t.Errorf("a write from before the purge has the verdict %+v", got)
 	}
-	if got := h.logs[owner].sweeps; len(got) != 1 {
+	if got := h.logs.of(owner).sweeps; len(got) != 1 {
 		t.Errorf("the log has the sweeps %+v, want one", got)
 	}
 }

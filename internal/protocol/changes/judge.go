@@ -22,11 +22,13 @@ type Judge struct {
 	begun  map[uint64]beginning
 	sweeps []sweep // that the holder has not seen
 	doubts []Doubt
+	born   Stamp // of the holder
 }
 
 // unseenChanges is what has happened to a key outside the holder's position.
 type unseenChanges struct {
-	changed Stamp // the last change; 0 if there is none
+	before  Stamp // it outdates what was set before this stamp; 0 if there is no change
+	ended   Stamp // and what was created before this one: the end of those who have changed the key, if all have ended
 	renewed bool
 }
 
@@ -41,38 +43,49 @@ type beginning struct {
 // A holder asks it about its own entries when it learns from other. An owner asks it about the entries that
 // it fetches: h is then the source's History, which other, the owner's, must have learned.
 func (h *History) JudgedBy(other *History) *Judge {
-	j := &Judge{unseen: map[uint64]unseenChanges{}}
+	j := &Judge{born: h.Born}
 
 	for _, last := range other.position.last {
 		news := other.unseenBy(h.position, last)
 		j.sweeps = append(j.sweeps, news.sweeps...)
 
+		if (j.unseen == nil) && (len(news.records) > 0) {
+			j.unseen = make(map[uint64]unseenChanges, len(news.records))
+		}
 		for _, r := range news.records {
-			j.unseen[r.Key] = j.unseen[r.Key].with(r)
+			j.unseen[r.Key] = j.unseen[r.Key].with(r, news)
 		}
 	}
 
-	j.sweeps = slices.DeleteFunc(j.sweeps, func(s sweep) bool { return (s.kind == writeOff) && h.hasFollowed(s.lost) })
-	j.readBeginnings(h)
+	j.sweeps = slices.DeleteFunc(j.sweeps, h.isSparedBy)
+	j.readBeginnings(h, other)
 
 	return j
 }
 
-// Doubted returns the Judge that tells which entries of h's holder fade or are hidden.
-func (h *History) Doubted() *Judge {
-	j := &Judge{doubts: h.Doubts()}
-	j.readBeginnings(h)
+// RenewSeen also calls those entries renewed whose renewals their holder, with the History h, has seen.
+// A follower takes its owner's position at once, but the later deadlines only by and by.
+func (j *Judge) RenewSeen(h *History) {
+	for r := range h.Records(0) {
+		if r.Kind != Renewed {
+			continue
+		}
 
-	return j
+		if j.unseen == nil {
+			j.unseen = map[uint64]unseenChanges{}
+		}
+		j.unseen[r.Key] = j.unseen[r.Key].with(r, log{})
+	}
 }
 
 // readBeginnings reads those of the holder's records that are late enough to spare an entry. A follower has none,
 // so a cut costs it only what the cut brings, however long its log is.
-func (j *Judge) readBeginnings(holder *History) {
+// What the holder has seen and trimmed may still be in the other's log.
+func (j *Judge) readBeginnings(holder, other *History) {
 	earliest := Stamp(math.MaxInt64)
 	for _, unseen := range j.unseen {
-		if unseen.changed > 0 {
-			earliest = min(earliest, unseen.changed+ClearlyLater)
+		if unseen.before > 0 {
+			earliest = min(earliest, unseen.before)
 		}
 	}
 	for _, s := range j.sweeps {
@@ -82,21 +95,53 @@ func (j *Judge) readBeginnings(holder *History) {
 		earliest = min(earliest, d.before)
 	}
 
-	j.begun = map[uint64]beginning{}
-	for _, l := range holder.logs {
-		for _, r := range l.after(earliest - 1).records {
-			if _, changed := j.unseen[r.Key]; changed || j.ConcernsAll() {
-				j.begun[r.Key] = j.begun[r.Key].with(r)
-			}
+	for r := range holder.Records(earliest) {
+		j.noteBeginning(r)
+	}
+	for _, last := range other.position.last {
+		seen := other.logs.of(last.Writer).upTo(holder.position.seenOf(last))
+		for _, r := range seen.after(earliest - 1).records {
+			j.noteBeginning(r)
 		}
 	}
 }
 
-func (u unseenChanges) with(r Record) unseenChanges {
+func (j *Judge) noteBeginning(r Record) {
+	_, changed := j.unseen[r.Key]
+	if (r.Kind > Created) || (!changed && !j.ConcernsAll()) {
+		return
+	}
+
+	if j.begun == nil {
+		j.begun = map[uint64]beginning{}
+	}
+	j.begun[r.Key] = j.begun[r.Key].with(r)
+}
+
+// isSparedBy tells whether a sweep that h has not seen concerns none of its entries.
+func (h *History) isSparedBy(s sweep) bool {
+	switch {
+	case h.Born >= s.before:
+		return true
+	case s.kind == writeOff:
+		return h.HasFollowed(s.lost)
+	case s.kind == ofFollowers:
+		return h.position.Last(s.lost) == 0
+	}
+	return false
+}
+
+func (u unseenChanges) with(r Record, of log) unseenChanges {
 	if r.Kind == Renewed {
 		u.renewed = true
+		return u
+	}
+
+	u.before = max(u.before, of.clearlyAfter(r.Stamp))
+	if of.end >= r.Stamp {
+		u.ended = max(u.ended, of.end+1)
 	} else {
-		u.changed = max(u.changed, r.Stamp)
+		u.ended = math.MaxInt64
 	}
 
 	return u
@@ -129,10 +174,10 @@ func (j *Judge) Verdict(key uint64, isIn func(Scope) bool) Verdict {
 	unseen := j.unseen[key]
 	begun := j.begun[key]
 	concerns := func(scope Scope, before Stamp) bool {
-		return (begun.setOrCreated < before) && ((scope == Everything) || isIn(scope))
+		return (max(begun.setOrCreated, j.born) < before) && ((scope == Everything) || isIn(scope))
 	}
 
-	missedRecord := (unseen.changed > 0) && (begun.set < unseen.changed+ClearlyLater)
+	missedRecord := (begun.set < unseen.before) && (max(begun.setOrCreated, j.born) < unseen.ended)
 	missedSweep := slices.ContainsFunc(j.sweeps, func(s sweep) bool { return (s.kind != renewalFloor) && concerns(s.scope, s.before) })
 	if missedRecord || missedSweep {
 		return Verdict{Outdated: true}
@@ -146,4 +191,43 @@ func (j *Judge) Verdict(key uint64, isIn func(Scope) bool) Verdict {
 		Fades:   slices.ContainsFunc(j.doubts, func(d Doubt) bool { return !d.Hides && concerns(d.Scope, d.before) }),
 		Hidden:  slices.ContainsFunc(j.doubts, func(d Doubt) bool { return d.Hides && concerns(d.Scope, d.before) }),
 	}
+}
+
+// SparesAll tells whether no entry has a verdict.
+func (j *Judge) SparesAll() bool { return !j.ConcernsAll() && (len(j.unseen) == 0) }
+
+// OutdatesAll tells whether every entry is outdated.
+func (j *Judge) OutdatesAll() bool {
+	var latest Stamp
+	for _, begun := range j.begun {
+		latest = max(latest, begun.setOrCreated)
+	}
+	return slices.ContainsFunc(j.sweeps, func(s sweep) bool {
+		return (s.kind != renewalFloor) && (s.scope == Everything) && (latest < s.before)
+	})
+}
+
+// OutdatesAny tells whether an entry may be outdated.
+func (j *Judge) OutdatesAny() bool {
+	for _, unseen := range j.unseen {
+		if unseen.before > 0 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(j.sweeps, func(s sweep) bool { return s.kind != renewalFloor })
+}
+
+// Guesses tells whether entries are outdated only because nobody can name the changes that they have missed.
+func (j *Judge) Guesses() bool {
+	return slices.ContainsFunc(j.sweeps, func(s sweep) bool { return (s.kind != renewalFloor) && (s.kind != removal) })
+}
+
+// RenewsAny tells whether another copy may have a later deadline for an entry.
+func (j *Judge) RenewsAny() bool {
+	for _, unseen := range j.unseen {
+		if unseen.renewed {
+			return true
+		}
+	}
+	return slices.ContainsFunc(j.sweeps, func(s sweep) bool { return s.kind == renewalFloor })
 }

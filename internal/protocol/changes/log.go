@@ -21,7 +21,7 @@ const (
 
 // Record says that a key was changed. Expiry and eviction make none.
 type Record struct {
-	Key   uint64 // the hash of the key and its database
+	Key   uint64 // the fingerprint of the key and its database
 	Stamp Stamp
 	Kind  Kind
 	Class bool // the key has a class, so TrimUnclassed keeps the record
@@ -40,10 +40,10 @@ type sweep struct {
 	kind   sweepKind
 	scope  Scope
 	before Stamp  // it spares entries that were set or created at this stamp or later
-	lost   Writer // of a writeOff
+	lost   Writer // of a writeOff, or of ofFollowers
 }
 
-// floorAt returns a floor of one kind for the changes up to a stamp.
+// floorAt returns a sweep that spares what is clearly later than its stamp.
 func floorAt(stamp Stamp, kind sweepKind, scope Scope) sweep {
 	return sweep{stamp: stamp, kind: kind, scope: scope, before: stamp + ClearlyLater}
 }
@@ -60,31 +60,35 @@ const (
 	// writeOff is a removal of the entries that may have missed the changes of a lost Writer. It spares a copy
 	// that has followed that Writer, which may have been only on the other side of a partition.
 	writeOff
+
+	// ofFollowers is a removal that concerns only the copies which list a Writer.
+	ofFollowers
 )
 
 // log has the changes of one Writer. Both lists are in the order of their stamps.
 type log struct {
 	records []Record
 	sweeps  []sweep
+	end     Stamp // see History.End; 0: the Writer may have gone on
 }
 
 func (l log) isEmpty() bool { return (len(l.records) == 0) && (len(l.sweeps) == 0) }
 
-func (l log) clone() log { return log{slices.Clone(l.records), slices.Clone(l.sweeps)} }
+func (l log) clone() log { return log{slices.Clone(l.records), slices.Clone(l.sweeps), l.end} }
 
 // after returns the part above a stamp. It shares memory with l.
 func (l log) after(stamp Stamp) log {
 	records, _ := slices.BinarySearchFunc(l.records, stamp+1, func(r Record, s Stamp) int { return cmp.Compare(r.Stamp, s) })
 	sweeps, _ := slices.BinarySearchFunc(l.sweeps, stamp+1, func(w sweep, s Stamp) int { return cmp.Compare(w.stamp, s) })
 
-	return log{l.records[records:], l.sweeps[sweeps:]}
+	return log{l.records[records:], l.sweeps[sweeps:], l.end}
 }
 
 // upTo returns the part that after leaves out. It shares memory with l.
 func (l log) upTo(stamp Stamp) log {
 	later := l.after(stamp)
 
-	return log{l.records[:len(l.records)-len(later.records)], l.sweeps[:len(l.sweeps)-len(later.sweeps)]}
+	return log{l.records[:len(l.records)-len(later.records)], l.sweeps[:len(l.sweeps)-len(later.sweeps)], l.end}
 }
 
 // newest returns the highest stamp in l; 0 if it is empty.
@@ -97,18 +101,6 @@ func (l log) newest() (newest Stamp) {
 	}
 
 	return newest
-}
-
-// since returns a copy of the part above a stamp, with one floor for the rest. Its cost is that of the part.
-func (l log) since(stamp Stamp) log {
-	news := l.after(stamp).clone()
-	news.compact()
-
-	if leftOut := l.upTo(stamp).newest(); leftOut > 0 {
-		news.add(floorAt(leftOut, floor, Everything))
-	}
-
-	return news
 }
 
 // add inserts a sweep. Two floors of one kind and scope become one, so trimming does not lengthen a log.
@@ -186,4 +178,12 @@ func (l *log) compact() {
 	}
 
 	l.records = slices.DeleteFunc(l.records, func(r Record) bool { return r.Stamp < last[Record{Key: r.Key, Kind: r.Kind}] })
+}
+
+// clearlyAfter returns from which stamp on a write counts as later than a change of this log.
+func (l log) clearlyAfter(change Stamp) Stamp {
+	if l.end >= change {
+		return min(change+ClearlyLater, l.end+1)
+	}
+	return change + ClearlyLater
 }

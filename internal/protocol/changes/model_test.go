@@ -284,7 +284,7 @@ func (w *world) sent(h *History) *History {
 	}
 	h = list[0].History
 
-	for writer, l := range h.logs {
+	for writer, l := range h.logs.all {
 		l.records = slices.DeleteFunc(l.records, func(r Record) bool { return (w.breakage == renewalsAreNotSent) && (r.Kind == Renewed) })
 		l.sweeps = slices.DeleteFunc(l.sweeps, func(s sweep) bool {
 			return ((w.breakage == floorsAreNotSent) && (s.kind == floor)) || ((w.breakage == flushesAreNotSent) && (s.kind == removal))
@@ -380,7 +380,7 @@ func (w *world) forget(i, owner, keep int) bool {
 	}
 
 	// Logs that go alone must cost no copy anything, so they count as no floor.
-	hasNoLog := func(e *event) bool { return n.history.logs[e.dot.Writer].isEmpty() && by.reachedTick.past.has(e.id) }
+	hasNoLog := func(e *event) bool { return n.history.logs.of(e.dot.Writer).isEmpty() && by.reachedTick.past.has(e.id) }
 	n.ageless = n.ageless.union(w.eventsWithin(before.Position(), n, hasNoLog))
 	if n.history.Position().Writers() < before.Position().Writers() {
 		n.folds.add(by.reachedTick.id)
@@ -396,7 +396,7 @@ func (w *world) forget(i, owner, keep int) bool {
 	folder := by.reachedTick.dot.Writer
 	switch w.breakage {
 	case forgettingLeavesNoFloor:
-		n.history.setLog(folder, before.logs[folder])
+		n.history.setLog(folder, before.logs.of(folder))
 	case horizonIsNotKept:
 		n.history.position.horizon = 0
 	}

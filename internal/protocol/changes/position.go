@@ -2,6 +2,7 @@ package changes
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 )
 
@@ -54,6 +55,13 @@ func (p Position) Last(w Writer) Stamp {
 	return p.last[i].Stamp
 }
 
+// Dots yields the last stamp of each Writer, in the order in which they began.
+func (p Position) Dots() iter.Seq[Dot] { return slices.Values(p.last) }
+
+func (p Position) equal(other Position) bool {
+	return (p.horizon == other.horizon) && slices.Equal(p.last, other.last)
+}
+
 // Writers is how many p lists.
 func (p Position) Writers() int { return len(p.last) }
 
@@ -76,8 +84,8 @@ func (p Position) find(w Writer) (index int, listed bool) {
 	return slices.BinarySearchFunc(p.last, w, func(d Dot, w Writer) int { return d.Writer.compare(w) })
 }
 
-// newest returns the highest stamp that p has seen.
-func (p Position) newest() Stamp {
+// Newest returns the highest stamp that p has seen.
+func (p Position) Newest() Stamp {
 	newest := p.horizon
 	for _, last := range p.last {
 		newest = max(newest, last.Stamp)

@@ -7,7 +7,7 @@ import (
 
 // KeptWriters is how many Writers a position should list before it forgets the oldest. A rolling restart
 // gives a slot two or three, and each costs about 15 bytes in a message.
-const KeptWriters = 64
+const KeptWriters = 24
 
 // Trim replaces the log up to a position by floors. That costs a copy nothing if it has seen the position.
 // One that has not loses its entries when they meet.
@@ -15,25 +15,9 @@ func (h *History) Trim(upTo Position) {
 	h.eachLog(upTo, (*log).trim)
 }
 
-// TrimRenewals is Trim for renewals alone. A copy that is behind them keeps its entries, and must ask for
-// their deadlines.
-func (h *History) TrimRenewals(upTo Position) {
-	h.eachLog(upTo, func(l *log, stamp Stamp) {
-		l.trimRecords(stamp, Everything, func(r Record) bool { return r.Kind == Renewed })
-	})
-}
-
-// TrimUnclassed is Trim for the records of keys without a class, so that a bulk job costs no key that has one.
-// The scope must have each key that had no class when one of these records was made.
-func (h *History) TrimUnclassed(upTo Position, unclassed Scope) {
-	h.eachLog(upTo, func(l *log, stamp Stamp) {
-		l.trimRecords(stamp, unclassed, func(r Record) bool { return !r.Class })
-	})
-}
-
 func (h *History) eachLog(upTo Position, trim func(*log, Stamp)) {
 	for _, last := range h.position.last {
-		l := h.logs[last.Writer]
+		l := h.logs.of(last.Writer)
 		trim(&l, upTo.seenOf(last))
 		h.setLog(last.Writer, l)
 	}
@@ -67,13 +51,49 @@ func (h *History) Forget(owner Writer, reached Position, keep int) {
 	}
 
 	coversAll := func(s sweep) bool { return isFloor(s) && (s.scope == Everything) && (s.before >= stamp+ClearlyLater) }
-	if !slices.ContainsFunc(h.logs[owner].sweeps, coversAll) {
+	if !slices.ContainsFunc(h.logs.of(owner).sweeps, coversAll) {
 		return
 	}
 
 	for _, last := range oldestFirst {
 		if isCovered(last) {
-			delete(h.logs, last.Writer)
+			h.setLog(last.Writer, log{})
 		}
+	}
+}
+
+// TrimBefore is Trim for the changes before a stamp, whichever Writer has made them.
+//
+// The floor of a Writer whose changes are all that old moves up to its last stamp. Slots that have had the
+// same owners then have equal histories, and can share one.
+func (h *History) TrimBefore(stamp Stamp) {
+	for _, last := range h.position.last {
+		l := h.logs.of(last.Writer)
+		l.trim(stamp - 1)
+		if (last.Stamp < stamp) && (len(l.sweeps) > 0) {
+			l.sweeps = roundUpFloors(l.sweeps, last.Stamp)
+		}
+		h.setLog(last.Writer, l)
+	}
+}
+
+func roundUpFloors(sweeps []sweep, last Stamp) []sweep {
+	var rounded log
+	for _, s := range sweeps {
+		if (s.kind == floor) || (s.kind == renewalFloor) {
+			s = floorAt(last, s.kind, Everything)
+		}
+		rounded.add(s)
+	}
+	return rounded.sweeps
+}
+
+// Condense is Forget for the Writer that has opened the slot last. That has seen all else by its first stamp, unless
+// h has learned more since.
+func (h *History) Condense(keep int) {
+	reached := h.position
+	reached.last = slices.DeleteFunc(slices.Clone(reached.last), func(last Dot) bool { return last.Stamp > h.Writer.Since })
+	if h.position.Last(h.Writer) > h.Writer.Since {
+		h.Forget(h.Writer, reached.with(Dot{h.Writer, h.Writer.Since + 1}), keep)
 	}
 }

@@ -3,23 +3,25 @@ package changes
 import "slices"
 
 // Unite returns the History with which an owner serves, from those of all copies, its own among them.
-// They come in the order of their sizes, the largest first. The result then judges the entries of each.
-// It takes each change from the first copy that has it, so none may have been shortened for one holder by Since.
+// The most valuable comes first. The result then judges the entries of each. It takes each change from the first
+// copy that has it.
 //
-// If two copies are each behind a floor of the other, the floors would remove both. So the larger is spared,
+// If two copies are each behind a floor of the other, the floors would remove both. So the earlier is spared,
 // and fades instead.
 func Unite(owner Writer, now Stamp, copies ...*History) *History {
-	united := &History{}
+	united := &History{Origin: Origin{Born: notBegun}}
 
 	var spared []sweep
 	for _, next := range copies {
-		if next.isBehindFloor(united) && united.isBehindFloor(next) {
+		if next.isBehindFloor(united, 0) && united.isBehindFloor(next, united.Born) {
 			next = next.Clone()
 			spared = append(spared, next.removeUnseenFloors(united.position)...)
 		}
 
 		united.Learn(next)
+		united.Born = min(united.Born, next.Born)
 	}
+	united.Born = min(united.Born, now)
 
 	// The owner's stamp may move only now. Its own copy can be the last, and would else count as seen.
 	united.Advance(owner, now)
@@ -32,10 +34,11 @@ func Unite(owner Writer, now Stamp, copies ...*History) *History {
 
 func isFloor(s sweep) bool { return s.kind == floor }
 
-// isBehindFloor tells whether h lacks changes that other can no longer name.
-func (h *History) isBehindFloor(other *History) bool {
+// isBehindFloor tells whether h lacks changes that other can no longer name. Those from clearly before born do not count.
+func (h *History) isBehindFloor(other *History, born Stamp) bool {
+	counts := func(s sweep) bool { return isFloor(s) && (s.before > born) }
 	return slices.ContainsFunc(other.position.last, func(last Dot) bool {
-		return slices.ContainsFunc(other.unseenBy(h.position, last).sweeps, isFloor)
+		return slices.ContainsFunc(other.unseenBy(h.position, last).sweeps, counts)
 	})
 }
 
@@ -44,7 +47,7 @@ func (h *History) removeUnseenFloors(holder Position) (removed []sweep) {
 	for _, last := range h.position.last {
 		seen := holder.seenOf(last)
 
-		l := h.logs[last.Writer]
+		l := h.logs.of(last.Writer)
 		l.sweeps = slices.DeleteFunc(l.sweeps, func(s sweep) bool {
 			unseen := isFloor(s) && (s.stamp > seen)
 			if unseen {

@@ -8,17 +8,18 @@ import (
 
 // The form of histories between nodes. Numbers are unsigned varints, unless a size is given.
 //
-//	message   version, count, positions, count, slots
+//	message   version, count, positions, count, origins, count, slots
 //	position  horizon, count, and for each Writer: writer, last - since
 //	writer    process (8 bytes), since
-//	slot      number - that of the slot before, index of its position, count, logs, count, doubts
-//	log       index of its Writer, count, records, count, sweeps
+//	origin    born, private, process (8 bytes) and since of its Writer, process (8 bytes), stamp and copied of its Loss
+//	slot      number - that of the slot before, index of its position, index of its origin, count, logs, count, doubts
+//	log       index of its Writer, count, records, count, sweeps, end
 //	record    key (8 bytes), (stamp - that of the record before, or since) << 3 | class << 2 | kind
-//	sweep     stamp, kind, before, scope, and for a write-off the lost Writer
-//	doubt     index of its Writer, stamp, hides, before, scope
+//	sweep     stamp, kind, before, scope, and from a write-off on the Writer that it names
+//	doubt     index of its Writer, stamp, hides, before, scope, cause, of (8 bytes), since, due
 //	scope     length, bytes
 //
-// Slots that have had the same owners share a position, so a slot takes four bytes beside its logs and doubts.
+// Slots that have had the same owners share a position, so a slot takes five bytes beside its logs and doubts.
 
 const (
 	version = 1
@@ -43,30 +44,61 @@ type Slot struct {
 
 // Append appends the histories of slots, whose numbers must ascend.
 func Append(dst []byte, list []Slot) []byte {
-	var positions, body []byte
-	indexes := map[string]int{}
-
+	var positions, origins table
+	var body, row []byte
 	var previous uint16
 	for _, slot := range list {
-		position := appendPosition(nil, slot.History.position)
-		index, shared := indexes[string(position)]
-		if !shared {
-			index = len(indexes)
-			indexes[string(position)] = index
-			positions = append(positions, position...)
-		}
-
 		body = appendNumber(body, slot.Number-previous)
-		body = appendNumber(body, index)
+		row = appendPosition(row[:0], slot.History.position)
+		body = appendNumber(body, positions.indexOf(row))
+		row = appendOrigin(row[:0], slot.History.Origin)
+		body = appendNumber(body, origins.indexOf(row))
 		body = slot.History.appendLogs(body)
 		body = slot.History.appendDoubts(body)
 		previous = slot.Number
 	}
 
 	dst = appendNumber(dst, version)
-	dst = append(appendNumber(dst, len(indexes)), positions...)
-
+	dst = append(appendNumber(dst, len(positions.indexes)), positions.rows...)
+	dst = append(appendNumber(dst, len(origins.indexes)), origins.rows...)
 	return append(appendNumber(dst, len(list)), body...)
+}
+
+// table has the values that slots share.
+type table struct {
+	rows    []byte
+	indexes map[string]int
+}
+
+func (t *table) indexOf(row []byte) int {
+	index, known := t.indexes[string(row)]
+	if known {
+		return index
+	}
+
+	if t.indexes == nil {
+		t.indexes = map[string]int{}
+	}
+	index = len(t.indexes)
+	t.indexes[string(row)] = index
+	t.rows = append(t.rows, row...)
+	return index
+}
+
+func appendOrigin(dst []byte, o Origin) []byte {
+	dst = appendNumber(appendNumber(dst, o.Born), o.Private)
+	dst = appendWriter(dst, o.Writer)
+	dst = appendNumber(binary.LittleEndian.AppendUint64(dst, o.Loss.Process), o.Loss.At)
+	return appendNumber(dst, flagIf(o.Loss.Copied, 1))
+}
+
+func (r *reader) origin() Origin {
+	return Origin{
+		Born:    r.stamp("a birth", 0, maxStamp),
+		Private: r.stamp("the end of privacy", 0, maxStamp),
+		Writer:  Writer{Process: r.hash("a process"), Since: r.stamp("the first stamp of the last writer", 0, maxStamp)},
+		Loss:    Loss{r.hash("a lost process"), r.stamp("the stamp of a loss", 0, maxStamp), r.number("the kind of a loss", 0, 1) == 1},
+	}
 }
 
 func appendNumber[N ~int | ~int64 | ~uint8 | ~uint16](dst []byte, n N) []byte {
@@ -103,8 +135,8 @@ func (h *History) appendLogs(dst []byte) []byte {
 	dst = appendNumber(dst, len(h.logs))
 
 	for i, last := range h.position.last {
-		l, has := h.logs[last.Writer]
-		if !has {
+		l := h.logs.of(last.Writer)
+		if l.isEmpty() {
 			continue
 		}
 		dst = appendNumber(dst, i)
@@ -123,10 +155,11 @@ func (h *History) appendLogs(dst []byte) []byte {
 			dst = appendNumber(dst, s.kind)
 			dst = appendNumber(dst, s.before)
 			dst = appendScope(dst, s.scope)
-			if s.kind == writeOff {
+			if s.kind >= writeOff {
 				dst = appendWriter(dst, s.lost)
 			}
 		}
+		dst = appendNumber(dst, l.end)
 	}
 
 	return dst
@@ -142,6 +175,9 @@ func (h *History) appendDoubts(dst []byte) []byte {
 		dst = appendNumber(dst, flagIf(d.Hides, 1))
 		dst = appendNumber(dst, d.before)
 		dst = appendScope(dst, d.Scope)
+		dst = appendNumber(dst, d.Cause)
+		dst = binary.LittleEndian.AppendUint64(dst, d.Of)
+		dst = appendNumber(appendNumber(dst, d.Since), d.Due)
 	}
 
 	return dst
@@ -158,12 +194,18 @@ func Parse(message []byte) ([]Slot, error) {
 		positions = append(positions, r.position())
 	}
 
+	var origins []Origin
+	for range r.list("the number of origins", slots) {
+		origins = append(origins, r.origin())
+	}
+
 	var list []Slot
 	var number int64
 	for i := range r.list("the number of slots", slots) {
 		number += r.number("the step to the next slot", min(i, 1), slots-1-number)
 
 		h := &History{position: pick(r, "the index of a position", positions, 0)}
+		h.Origin = pick(r, "the index of an origin", origins, 0)
 		r.logs(h)
 		r.doubts(h)
 		list = append(list, Slot{uint16(number), h})
@@ -287,7 +329,7 @@ func (r *reader) logs(h *History) {
 		index, _ := h.position.find(last.Writer)
 		next = index + 1
 
-		h.setLog(last.Writer, log{records: r.records(last), sweeps: r.sweeps(last)})
+		h.setLog(last.Writer, log{records: r.records(last), sweeps: r.sweeps(last), end: r.stamp("the end of a log", 0, maxStamp)})
 	}
 }
 
@@ -315,11 +357,11 @@ func (r *reader) sweeps(last Dot) (sweeps []sweep) {
 
 		s := sweep{
 			stamp:  stamp,
-			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(writeOff))),
+			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(ofFollowers))),
 			before: r.stamp("the reach of a sweep", 1, stamp+ClearlyLater),
 			scope:  r.scope(),
 		}
-		if s.kind == writeOff {
+		if s.kind >= writeOff {
 			s.lost = r.writer()
 		}
 
@@ -338,6 +380,10 @@ func (r *reader) doubts(h *History) {
 			Hides:  r.number("the kind of a doubt", 0, 1) == 1,
 			before: r.stamp("the reach of a doubt", 1, notBegun),
 			Scope:  r.scope(),
+			Cause:  Cause(r.number("the cause of a doubt", 0, int64(Stop))),
+			Of:     r.hash("the subject of a doubt"),
+			Since:  r.stamp("the beginning of a standstill", 0, maxStamp),
+			Due:    r.stamp("the end of a doubt", 0, maxStamp),
 		}
 		if (i > 0) && (d.compare(h.doubts[i-1].At) <= 0) {
 			r.fail("the doubts are out of order")

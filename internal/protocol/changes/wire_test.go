@@ -31,9 +31,10 @@ func drawnSlots(seed uint64) (list []Slot) {
 // isSame compares histories, for which an empty list is the same as none.
 func isSame(a, b *History) bool {
 	normal := func(h *History) []any {
-		parts := []any{append([]Dot{}, h.position.last...), h.position.horizon, append([]Doubt{}, h.doubts...), len(h.logs)}
+		parts := []any{append([]Dot{}, h.position.last...), h.position.horizon, append([]Doubt{}, h.doubts...), len(h.logs), h.Origin}
 		for _, last := range h.position.last {
-			parts = append(parts, append([]Record{}, h.logs[last.Writer].records...), append([]sweep{}, h.logs[last.Writer].sweeps...))
+			l := h.logs.of(last.Writer)
+			parts = append(parts, append([]Record{}, l.records...), append([]sweep{}, l.sweeps...), l.end)
 		}
 
 		return parts
@@ -59,6 +60,40 @@ func TestHistoriesArriveAsTheyWereSent(t *testing.T) {
 	}
 }
 
+// savedSlots has the fields that the model never sets. Two of the slots share an origin.
+func savedSlots() []Slot {
+	owner, h := served()
+	h.Origin = Origin{Born: 3, Writer: owner, Private: 4, Loss: Loss{Process: 1<<64 - 1, At: 5, Copied: true}}
+
+	for cause := range Stop + 1 {
+		d := Doubt{Cause: cause, Scope: "p:", Hides: cause == Stop, Of: 1<<63 + uint64(cause), Since: 6, Due: 600 * second}
+		h.Suspect(Writer{Process: 9 + uint64(cause), Since: 3 * second}, 3*second, d)
+	}
+	h.Enforce(owner, 4*second, h.Doubts()[Standstill].At)
+	h.Suspect(Writer{Process: 20, Since: 5 * second}, 5*second, Doubt{Cause: Standstill, Since: 4 * second})
+	h.End(6 * second)
+
+	different := h.Clone()
+	different.Loss.Copied = false
+
+	return []Slot{{1, h}, {2, different}, {3, h}}
+}
+
+func TestOriginsEndsAndTheCausesOfDoubtsArrive(t *testing.T) {
+	sent := savedSlots()
+
+	got, err := Parse(Append(nil, sent))
+	if (err != nil) || (len(got) != len(sent)) {
+		t.Fatalf("%d of %d slots arrive: %v", len(got), len(sent), err)
+	}
+
+	for i := range sent {
+		if !isSame(got[i].History, sent[i].History) || !got[i].History.Equal(sent[i].History) {
+			t.Errorf("slot %d arrives as %+v, want %+v", sent[i].Number, got[i].History, sent[i].History)
+		}
+	}
+}
+
 // A member without a copy awaits each new owner, and forgets none.
 func TestAPositionOfAnyLengthArrives(t *testing.T) {
 	h := &History{}
@@ -73,7 +108,7 @@ func TestAPositionOfAnyLengthArrives(t *testing.T) {
 }
 
 func TestAMessageThatIsCutOffOrGoesOnIsRefused(t *testing.T) {
-	message := Append(nil, drawnSlots(1))
+	message := Append(nil, append(savedSlots(), drawnSlots(1)[1:]...))
 
 	for size := range message {
 		if _, err := Parse(message[:size]); !errors.Is(err, ErrMalformed) {
@@ -95,6 +130,7 @@ func TestAnErrorSaysWhatIsWrongAndWhere(t *testing.T) {
 
 // Whatever parses can be used, and gives a History that can be sent on.
 func FuzzParse(f *testing.F) {
+	f.Add(Append(nil, savedSlots()))
 	for seed := range uint64(8) {
 		f.Add(Append(nil, drawnSlots(seed)))
 	}
@@ -122,7 +158,7 @@ func FuzzParse(f *testing.F) {
 		}
 
 		// No format has room above its highest stamp.
-		if holder.position.newest() > maxStamp/2 {
+		if holder.position.Newest() > maxStamp/2 {
 			return
 		}
 		if _, err := Parse(Append(nil, []Slot{{History: servedFrom(copies)}})); err != nil {

@@ -30,6 +30,12 @@ type Arrival struct {
 	Lent bool
 	// Saved says that it does so in a warm file, and is probably back soon.
 	Saved bool
+	// Renewed says that it is the entry which may be here already, and replaces that if it has a later deadline.
+	Renewed bool
+
+	// Prevails says that it replaces any entry from before the window.
+	Prevails bool
+
 	// Redate is nil unless it comes from a node with another clock.
 	Redate Redate
 
@@ -49,8 +55,7 @@ const (
 
 // AddToWindow stores an arrival if window gen of the slot is still open (0: whichever is) and its
 // key is absent and untouched since that opened. So a late import never overwrites or revives
-// anything. The serving bit does not matter. An expired value is not stored, and its key counts
-// as touched.
+// anything. The serving bit does not matter. An expired value is not stored.
 //
 // In a full engine the arrival displaces colder entries (displace.go), as far as the policy lets
 // entries go at all. A custom policy decides by itself, except about loans (custom_loan.go). The
@@ -179,23 +184,20 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 			}
 		}()
 	}
-	old, r := s.before(m) // first: an expiry here touches the key
+	old, r := s.before(m)
 	switch {
 	case st.win == nil && st.winFull:
 		return WindowFull, nil
-	case st.win.of(gen) == nil:
+	case (st.win == nil) || ((gen != 0) && (gen != st.win.gen)):
 		return WindowClosed, nil
-	case old != 0 && !st.win.replace || st.win.refusesSince(st.win.of(gen), m):
+	case ((old != 0) && !a.replaces(s.deadline(r))) || st.win.refuses(m.db, m.h, m.key):
 		s.warm(old, r, a.Heat) // a key that a client has written anew is as popular as before
 		return Touched, nil
 	case m.lapses():
 		m.event, m.cause = EventExpire, CauseExpired
 		s.after(m, absent)
 		return Expired, nil
-	case how == outranked && old != 0: // what it was to replace must not stay
-		s.remove(slot, m.h, old, EventEvict)
-		return Outranked, nil
-	case how == outranked && a.Lent:
+	case (how == outranked) && (a.Lent || (old != 0)):
 		return Outranked, nil
 	case how == outranked:
 		s.removed[EventEvict]++
@@ -203,9 +205,7 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 		s.after(m, absent)
 		return Outranked, nil
 	}
-	if !st.win.replace { // else the key has to be touched, or the next arrival would replace this one
-		m.origin = byHandoff
-	}
+	m.origin = byHandoff
 	switch stored, err := s.storeArrival(&w, old, a); {
 	case err != nil:
 		return Touched, err
@@ -218,6 +218,11 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 		s.beginStandIn(slot)
 	}
 	return Added, nil
+}
+
+// replaces tells whether the arrival takes the place of an entry with a deadline.
+func (a *Arrival) replaces(deadline int64) bool {
+	return a.Prevails || (a.Renewed && outlasts(a.Deadline, deadline))
 }
 
 // writeOf begins the write of an arrival. Its shard is held.

@@ -1,32 +1,38 @@
 package engine
 
 import (
-	"cmp"
 	"math"
-	"slices"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
-// The change log tells which keys of a slot clients have changed, and when: writes,
-// deletions (of absent keys too) and earlier deadlines. Later ones are listed apart (renewal.go).
-// Reads, expiry, eviction and entries that arrive from other nodes are no changes. When two nodes
-// have served a slot without knowing of each other, each side's log says which entries of the other are out of date.
+// The change log tells which keys of a slot its present owner has changed, and at which stamps: writes,
+// deletions (of absent keys too), deadlines, flushes and purges. Reads, expiry, eviction and entries that
+// arrive from other nodes are no changes. A follower keeps that log too, from the owner's stream. Package changes
+// has the rule by which it outdates the entries of other copies.
 //
 // Keys are listed only on request (ListChanges) and in slots with an import window. At all
-// other times a change costs one store: the time of the slot's latest unlisted change.
+// other times a change costs one store: the slot's floor, which is the stamp of its latest unlisted change.
+
+// Stamp is the time of a change.
+type Stamp = changes.Stamp
 
 const (
 	// ChangeBytes is about what one listed key takes on the Go heap.
-	ChangeBytes = 16
+	ChangeBytes = 21
+
 	// Listed keys take a listShare of the memory limit, and between minListed and
 	// maxListed of them fit. Further changes count as unlisted.
 	listShare = 32
 	minListed = 1 << 19
 	maxListed = 1 << 25
-	// clockLag is how far the coarse clock may be behind, in ms.
-	clockLag = 250
+
+	// removalsFor is for how long a flush or a purge is kept at least. A node that has just had the
+	// same flush looks for it when it takes the slot.
+	removalsFor = 10_000 * keylog.StampsPerMilli
 )
 
 // fingerprinter is the same hash in every process and release: fingerprints are sent and stored.
@@ -39,81 +45,9 @@ func fingerprintOf(db DB, key []byte) uint32 { return uint32(fingerprinter.sum(k
 
 func (rs *records) fingerprint(r record) uint32 { return fingerprintOf(rs.e.dbOf(r), rs.key(r)) }
 
-// Change is the latest change of one key. Times are ms on the engine's clock.
-type Change struct {
-	Fingerprint uint32
-	Blind       bool // its value was stored without having read any; a change of the deadline leaves that as it is
-	At          int64
-	Written     int64 // when a client last stored a value (but see doubt.go and standstill.go); 0: not that the log knows
-}
-
-// Changes is the change log of one slot. The zero value says that nothing was changed.
-type Changes struct {
-	Keys     []Change  // in no order
-	Renewals []Renewal // likewise; a key may be in both
-	Unlisted int64     // the latest change or renewal that those lack
-	Flushed  int64     // the latest Flush
-	// FlushedDBs has the latest FlushDB of each database, in their order. It is immutable, since
-	// most slots share theirs.
-	FlushedDBs []DBFlush
-	Purges     []Purge // immutable too: purge_log.go
-}
-
-// DBFlush says when a database was flushed.
-type DBFlush struct {
-	DB DB
-	At int64
-}
-
-// Unlist forgets the keys, and keeps only the time of the latest change.
-func (c *Changes) Unlist() {
-	for _, k := range c.Keys {
-		c.Unlisted = max(c.Unlisted, k.At)
-	}
-	for _, r := range c.Renewals {
-		c.Unlisted = max(c.Unlisted, r.At)
-	}
-	c.Keys = nil
-	c.Renewals = nil
-}
-
-// Len is the number of listed changes and renewals.
-func (c *Changes) Len() int { return len(c.Keys) + len(c.Renewals) }
-
-// LastFlush returns the latest flush of one database or of all; 0 if there was none.
-func (c *Changes) LastFlush() int64 {
-	last := c.Flushed
-	for _, f := range c.FlushedDBs {
-		last = max(last, f.At)
-	}
-	return last
-}
-
-// FlushOf returns the latest flush that has emptied a database; 0 if there was none.
-func (c *Changes) FlushOf(db DB) int64 {
-	if i := slices.IndexFunc(c.FlushedDBs, func(f DBFlush) bool { return f.DB == db }); i >= 0 {
-		return max(c.Flushed, c.FlushedDBs[i].At)
-	}
-	return c.Flushed
-}
-
-// ForgetFlushes takes the flushes up to a time out of the log, and reports whether there were any.
-func (c *Changes) ForgetFlushes(until int64) (forgot bool) {
-	if c.Flushed != 0 && c.Flushed <= until {
-		c.Flushed, forgot = 0, true
-	}
-	old := func(f DBFlush) bool { return f.At <= until }
-	if slices.ContainsFunc(c.FlushedDBs, old) {
-		c.FlushedDBs, forgot = slices.DeleteFunc(slices.Clone(c.FlushedDBs), old), true
-	}
-	return forgot
-}
-
-// JoinDBFlushes returns the later flush of each database. It changes neither list.
-func JoinDBFlushes(a, b []DBFlush) []DBFlush {
-	all := slices.Concat(a, b)
-	slices.SortFunc(all, func(x, y DBFlush) int { return cmp.Or(cmp.Compare(x.DB, y.DB), cmp.Compare(y.At, x.At)) })
-	return slices.CompactFunc(all, func(x, y DBFlush) bool { return x.DB == y.DB })
+// VerdictOf asks a Judge about a key.
+func VerdictOf(j *changes.Judge, db DB, key []byte) changes.Verdict {
+	return j.Verdict(uint64(fingerprintOf(db, key)), func(s changes.Scope) bool { return PrefixOf(s).Covers(db, key) })
 }
 
 // MaxCounted is where Listed stops counting changes. While a member is missing, all processors would
@@ -122,9 +56,11 @@ const MaxCounted = 1 << 17
 
 // changeLogs is what the shards share of their logs.
 type changeLogs struct {
-	until atomic.Uint64 // keys are listed while notes is less
-	keys  atomic.Int64  // listed now
-	notes atomic.Uint64 // changes that were listed, or would have been with more room
+	until   atomic.Uint64 // keys are listed while notes is less
+	keys    atomic.Int64  // listed now
+	notes   atomic.Uint64 // changes that were listed, or would have been with more room
+	trimmed atomic.Int64  // see ListsFrom
+
 	// renews is what renewals add to each key: the most since TrimChanges has last found the list empty.
 	renews atomic.Int64
 
@@ -135,11 +71,9 @@ type changeLogs struct {
 
 // changeLog is that of a shard, by the place of a slot in it; the shard lock guards it.
 type changeLog struct {
-	unlisted []int64 // nil: changes are not tracked
-	flushed  []int64
-	dbs      [][]DBFlush // nil until the first
-	latest   flushJoin   // that a slot has got, for the next to share
-	purges   [][]Purge   // nil until the first
+	unlisted []Stamp // nil: changes are not tracked
+	flushed  []Stamp
+	purges   [][]Purge // nil until the first; the flush of a database is one without a text
 	listed   []changeSet
 	awaited  int64 // when AwaitHolds has last had the shard
 	shedding bool  // lists have given way to those of lent slots: changes_loan.go
@@ -152,7 +86,7 @@ type changeLog struct {
 func (e *Engine) TrackChanges() {
 	for s := range e.eachShard {
 		n := len(s.slots)
-		s.log = changeLog{e: e, slots: s.slots, unlisted: make([]int64, n), flushed: make([]int64, n), listed: make([]changeSet, n)}
+		s.log = changeLog{e: e, slots: s.slots, unlisted: make([]Stamp, n), flushed: make([]Stamp, n), listed: make([]changeSet, n)}
 	}
 }
 
@@ -170,21 +104,27 @@ func (e *Engine) ListChanges(on bool) {
 // which must be at most MaxCounted.
 func (e *Engine) ListUntil(changes uint64) { e.logs.until.Store(changes) }
 
+// Lists tells whether changed keys are listed in all slots.
+func (e *Engine) Lists() bool { return e.logs.notes.Load() < e.logs.until.Load() }
+
+// ListsFrom returns the stamp of the latest TrimChanges, which is above 0.
+func (e *Engine) ListsFrom() Stamp { return max(Stamp(e.logs.trimmed.Load()), 1) }
+
 // Listed returns how many keys are listed, how many fit, and how many changes were made
 // while listing since the start.
 func (e *Engine) Listed() (keys, most int64, changes uint64) {
 	return e.logs.keys.Load(), e.listCapacity(), e.logs.notes.Load()
 }
 
-// ListedIn returns the Len of a slot's Changes.
+// ListedIn returns how many keys of a slot are listed.
 func (e *Engine) ListedIn(slot uint16) int64 {
 	s, _ := e.hold(slot)
 	defer s.unlock()
+
 	if s.log.listed == nil {
 		return 0
 	}
-	changes, renewals := s.log.listed[e.place(slot)].count()
-	return int64(changes + renewals)
+	return int64(s.log.listed[e.place(slot)].n)
 }
 
 // ListBytes returns about how much of the Go heap the list takes.
@@ -200,61 +140,59 @@ func (e *Engine) listCapacity() int64 {
 // finds absent counts as changed: elsewhere the command might have changed it.
 func (t *Txn) Writing() { t.writing, t.special = true, true }
 
+// stamp returns that of a change which is made now.
+func (e *Engine) stamp() Stamp { return e.stamps.Now(e.now()) }
+
 // logChange notes a client's change of a key. The shard lock is held.
 func (s *shard) logChange(m *mutation) {
-	e, i := s.e, int(m.slot>>s.e.bits)
-	if e.logs.notes.Load() >= e.logs.until.Load() && s.cells[i].Load()&cellWindow == 0 && s.withholding.Load() == 0 {
-		if at := e.recent(); !s.log.followsStandstill(i, at) {
-			s.log.unlisted[i] = at
-			if e.hasSweeper {
-				s.log.unlisted[i] += clockLag
-			}
+	e := s.e
+	i := int(m.slot >> e.bits)
+	if !e.Lists() && (s.cells[i].Load()&cellWindow == 0) && (s.withholding.Load() == 0) {
+		now := e.recent()
+		if stamp := e.stamps.Now(now); !s.log.followsStandstill(i, stamp, now) {
+			s.log.unlisted[i] = stamp
 			return
 		}
 	}
+
 	if e.logs.notes.Load() < MaxCounted {
 		e.logs.notes.Add(1)
 	}
+
 	now := e.now()
-	c := Change{Fingerprint: fingerprintOf(m.db, m.key), At: now}
-	if win := s.slots[i].win; win != nil {
-		c.At = max(now, win.listsFrom)
-	}
+	stamp := e.stamps.Now(now)
+	fingerprint := fingerprintOf(m.db, m.key)
 	if m.renewal {
-		s.log.listRenewal(i, Renewal{Fingerprint: c.Fingerprint, At: c.At, Deadline: renewedUntil(m.deadline)})
+		s.log.listRenewal(i, fingerprint, stamp)
 		return
 	}
-	if m.written {
-		c.Written = s.writtenAt(m, now)
-		c.Blind = m.blind
-	} else if m.redated { // as in SET and then EXPIRE: the value is still the one that was stored
-		c.Blind = s.log.lastChange(i, c.Fingerprint, now).Blind
+
+	k := s.log.list(i, fingerprint, stamp)
+	if (k != nil) && m.anew {
+		k.begin(s.begunAt(m, stamp, now), m.blind && (m.basis == 0))
 	}
-	s.log.list(i, c)
 }
 
-func (l *changeLog) list(i int, c Change) {
-	place, listed := l.placeFor(i, c.Fingerprint, c.At)
+// list notes a change of a key in slot i of the shard, and returns where; nil if there was no room.
+func (l *changeLog) list(i int, fingerprint uint32, stamp Stamp) *listedKey {
+	place, listed := l.placeFor(i, fingerprint, stamp)
 	if !listed {
-		return
+		return nil
 	}
 
 	set := &l.listed[i]
 	k := &set.places[place]
-	k.at = max(stampOf(c.At), 1)
-	k.written = cmp.Or(stampOf(c.Written), k.written)
-	if c.Blind {
-		k.at |= blindBit
-	}
+	k.change(stamp)
 
-	// Whatever a renewal would outdate elsewhere, a later change outdates too.
-	if renewed := set.renewedAt(place); renewed != 0 && timeOf(renewed, c.At) <= c.At {
+	// Whatever a renewal would mean elsewhere, a later change outdates the entry there.
+	if set.renewedAt(place) <= stamp {
 		set.setRenewed(place, 0)
 	}
+	return k
 }
 
 // placeFor returns where slot i of the shard lists a key. Without room, it notes an unlisted change instead.
-func (l *changeLog) placeFor(i int, fingerprint uint32, at int64) (place int, listed bool) {
+func (l *changeLog) placeFor(i int, fingerprint uint32, stamp Stamp) (place int, listed bool) {
 	set := &l.listed[i]
 	if set.n > 0 {
 		if place := set.place(fingerprint); set.places[place].at != 0 {
@@ -263,161 +201,164 @@ func (l *changeLog) placeFor(i int, fingerprint uint32, at int64) (place int, li
 	}
 
 	if !l.roomInList(i) {
-		l.unlisted[i] = max(l.unlisted[i], at)
+		l.unlisted[i] = max(l.unlisted[i], stamp)
 		return 0, false
 	}
 	l.e.logs.keys.Add(1)
-
 	return set.add(listedKey{fingerprint: fingerprint, at: onlyRenewed}), true
 }
 
 // lastChange returns what the log knows of a key in slot i of the shard; zero if nothing.
-func (l *changeLog) lastChange(i int, fingerprint uint32, now int64) Change {
+func (l *changeLog) lastChange(i int, fingerprint uint32) listedKey {
 	if l.listed == nil {
-		return Change{}
+		return listedKey{}
 	}
-	return l.listed[i].get(fingerprint).change(now)
-}
-
-// logDBFlushes adds to the flushes of slot i of the shard.
-func (l *changeLog) logDBFlushes(i int, flushes []DBFlush) {
-	if len(flushes) == 0 {
-		return
-	}
-	if l.dbs == nil {
-		l.dbs = make([][]DBFlush, len(l.slots))
-	}
-	l.dbs[i] = l.latest.join(l.dbs[i], flushes)
-}
-
-// flushJoin remembers a call of JoinDBFlushes, since a FLUSHDB makes the same one for nearly every slot.
-type flushJoin struct{ a, b, all []DBFlush }
-
-func (j *flushJoin) join(a, b []DBFlush) []DBFlush {
-	if slices.Equal(a, j.a) && slices.Equal(b, j.b) {
-		return j.all
-	}
-
-	j.a = append(j.a[:0], a...)
-	j.b = append(j.b[:0], b...)
-	if all := JoinDBFlushes(a, b); !slices.Equal(all, j.all) {
-		j.all = all
-	}
-
-	return j.all
+	return l.listed[i].get(fingerprint)
 }
 
 // Changes returns the log of a slot; with take, the slot has an empty one afterwards.
-func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
+func (e *Engine) Changes(slot uint16, take bool) changes.Changes {
 	s, _ := e.hold(slot)
-	i := e.place(slot)
 	defer s.unlock()
-	if s.log.unlisted == nil {
+	return s.log.changes(e.place(slot), take)
+}
+
+// Changes is Engine.Changes for the held slot. It also returns a stamp that divides them from all later ones.
+func (t *Txn) Changes() (changes.Changes, Stamp) {
+	t.check()
+	e := t.s.e
+	return t.s.log.changes(e.place(t.slot), false), e.stamps.Tick(e.now())
+}
+
+func (l *changeLog) changes(i int, take bool) (c changes.Changes) {
+	if l.unlisted == nil {
 		return c
 	}
-	now := e.now()
-	c = Changes{Unlisted: min(s.log.unlisted[i], now), Flushed: s.log.flushed[i], Purges: s.log.purgesOf(i)}
-	if s.log.dbs != nil {
-		c.FlushedDBs = s.log.dbs[i]
-		if take {
-			s.log.dbs[i] = nil
-		}
+
+	set := &l.listed[i]
+	c.Floor = l.unlisted[i]
+	c.Records = set.records()
+	if l.flushed[i] != 0 {
+		c.Removals = append(c.Removals, changes.Removal{Scope: changes.Everything, Stamp: l.flushed[i]})
 	}
-	set := &s.log.listed[i]
-	changes, renewals := set.count()
-	c.Keys = slices.Grow(c.Keys, changes)
-	c.Renewals = slices.Grow(c.Renewals, renewals)
-	for place, k := range set.places {
-		if k.isChanged() {
-			c.Keys = append(c.Keys, k.change(now))
-		}
-		if stamp := set.renewedAt(place); stamp != 0 {
-			c.Renewals = append(c.Renewals, Renewal{Fingerprint: k.fingerprint, At: timeOf(stamp, now), Deadline: set.deadlineAt(place)})
-		}
+	for _, p := range l.purgesOf(i) {
+		c.Removals = append(c.Removals, p.Removal())
 	}
+
 	if take {
-		e.logs.keys.Add(-int64(set.n))
-		s.log.setPurges(i, nil)
-		s.log.unlisted[i], s.log.flushed[i], *set = 0, 0, changeSet{}
+		l.e.logs.keys.Add(-int64(set.n))
+		l.setPurges(i, nil)
+		l.unlisted[i] = 0
+		l.flushed[i] = 0
+		*set = changeSet{}
 	}
 	return c
 }
 
-// AddChanges adds changes that were made elsewhere to the log of a slot.
-func (e *Engine) AddChanges(slot uint16, c Changes) {
+// AddChanges adds changes to the log of a slot that were not made through this engine.
+func (e *Engine) AddChanges(slot uint16, c changes.Changes) {
 	s, _ := e.hold(slot)
-	i := e.place(slot)
 	defer s.unlock()
-	if s.log.unlisted == nil {
+	s.log.add(e.place(slot), c)
+}
+
+// NoteUnlisted says that the owner of the held slot has changed a key by a stamp.
+func (t *Txn) NoteUnlisted(stamp Stamp) {
+	t.s.log.add(t.s.e.place(t.slot), changes.Changes{Floor: stamp})
+}
+
+func (l *changeLog) add(i int, c changes.Changes) {
+	if l.unlisted == nil {
 		return
 	}
-	now := e.now()
-	s.log.unlisted[i] = max(s.log.unlisted[i], c.Unlisted)
-	s.log.flushed[i] = max(s.log.flushed[i], c.Flushed)
-	s.log.logDBFlushes(i, c.FlushedDBs)
-	s.log.addPurges(i, c.Purges)
-	for _, k := range c.Keys {
-		if now-k.Written > maxStampAge {
-			k.Written, k.Blind = 0, false
-		}
-		switch {
-		case now-k.At > maxStampAge:
-			s.log.unlisted[i] = max(s.log.unlisted[i], k.At)
-		case k.At >= s.log.lastChange(i, k.Fingerprint, now).At:
-			s.log.list(i, k)
-		}
+
+	l.unlisted[i] = max(l.unlisted[i], c.Floor)
+	for _, r := range c.Records {
+		l.addRecord(i, r)
 	}
-	for _, r := range c.Renewals {
-		if now-r.At > maxStampAge {
-			s.log.unlisted[i] = max(s.log.unlisted[i], r.At)
-		} else {
-			s.log.listRenewal(i, r)
-		}
+	for _, r := range c.Removals {
+		l.addRemoval(i, r)
 	}
 }
 
-// TrimChanges makes the changes before a time unlisted, except in slots with an import window.
-func (e *Engine) TrimChanges(before int64) {
-	for slot := uint16(0); slot < Slots && e.logs.keys.Load() > 0; slot++ {
-		e.TrimSlot(slot, before)
+func (l *changeLog) addRecord(i int, r changes.Record) {
+	if r.Kind == changes.Renewed {
+		l.listRenewal(i, uint32(r.Key), r.Stamp)
+		return
 	}
+
+	k := l.list(i, uint32(r.Key), r.Stamp)
+	if (k != nil) && (r.Kind != changes.Changed) && (r.Stamp >= k.begun()) {
+		k.begin(r.Stamp, r.Kind == changes.Set)
+	}
+}
+
+func (l *changeLog) addRemoval(i int, r changes.Removal) {
+	if r.Scope == changes.Everything {
+		l.flushed[i] = max(l.flushed[i], r.Stamp)
+	} else {
+		l.addPurges(i, l.e.logs.purges.listOf(Purge{PrefixOf(r.Scope), r.Stamp}))
+	}
+}
+
+// TrimChanges makes the changes before a stamp unlisted in the served slots, except in those with an import window.
+func (e *Engine) TrimChanges(before Stamp) {
+	e.logs.trimmed.Store(int64(min(before, e.stamp())))
+	for s := range e.eachShard {
+		for i := range s.log.listed {
+			if s.served(i) {
+				s.log.trimSlot(i, before)
+			}
+		}
+	}
+
 	if e.logs.keys.Load() == 0 {
 		e.logs.renews.Store(0)
 	}
 }
 
-func (l *changeLog) trim(i int, before int64) {
-	set, now, left := &l.listed[i], l.e.now(), 0
-	for j := range set.places {
-		renewed := timeOf(set.renewedAt(j), now)
-		if renewed != 0 && renewed < before {
-			l.unlisted[i] = max(l.unlisted[i], renewed)
-			set.setRenewed(j, 0)
-		}
+// TrimSlot is TrimChanges for one slot, which need not be served. It reports whether anything is left to trim.
+func (e *Engine) TrimSlot(slot uint16, before Stamp) (left bool) {
+	s, _ := e.hold(slot)
+	defer s.unlock()
 
-		k := &set.places[j]
-		changed := k.change(now).At
-		if changed < before {
-			l.unlisted[i] = max(l.unlisted[i], changed)
-		}
-
-		switch {
-		case changed != 0 && changed >= before:
-			left++
-			if now-timeOf(k.written, now) > maxStampAge {
-				k.at, k.written = k.at&^blindBit, 0
-			}
-		case set.renewedAt(j) != 0:
-			left++
-			*k = listedKey{fingerprint: k.fingerprint, at: onlyRenewed}
-		default:
-			*k = listedKey{}
-		}
+	if s.log.listed == nil {
+		return false
 	}
-	l.e.logs.keys.Add(int64(left - set.n))
-	if left == 0 {
-		*set = changeSet{}
-	} else if left < set.n {
-		set.rebuild(left)
+
+	i := e.place(slot)
+	s.log.trimSlot(i, before)
+	return (s.log.listed[i].n > 0) || (len(s.log.purgesOf(i)) > 0)
+}
+
+func (l *changeLog) trimSlot(i int, before Stamp) {
+	if l.slots[i].win != nil {
+		return
+	}
+
+	if l.listed[i].n > 0 {
+		l.trim(i, before)
+	}
+	l.trimPurges(i, before-removalsFor)
+}
+
+func (l *changeLog) trim(i int, before Stamp) {
+	set := &l.listed[i]
+	had := set.n
+	l.unlisted[i] = max(l.unlisted[i], set.trim(before))
+	l.e.logs.keys.Add(int64(set.n - had))
+}
+
+// RedateChanges follows a jump of the clock by some ms. The listed changes of the served slots keep their ages, by
+// which they are compared with those of the node whose clock is ahead.
+func (e *Engine) RedateChanges(jump int64) {
+	// A change from since the jump is far beyond its middle.
+	by := Stamp(jump) * keylog.StampsPerMilli
+	for s := range e.eachShard {
+		for i := range s.log.listed {
+			if s.served(i) {
+				s.log.listed[i].redate(by, e.stamp()-(by/2), max(s.slots[i].withheld, s.slots[i].doubted))
+			}
+		}
 	}
 }

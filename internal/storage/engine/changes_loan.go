@@ -1,5 +1,7 @@
 package engine
 
+import "math"
+
 // While a member restarts, the changes of all slots are listed, but its saved entries depend only on those of the
 // slots that it has lent. If a full log failed every slot alike, one key too many in each would void them all.
 // So lent slots take the room of the others, and after that the room of those that have failed already.
@@ -11,17 +13,6 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 
 	st.lent = on
 	s.log.shedding = s.log.shedding && on
-}
-
-// TrimSlot is TrimChanges for one slot.
-func (e *Engine) TrimSlot(slot uint16, before int64) {
-	s, st := e.hold(slot)
-	defer s.unlock()
-
-	i := e.place(slot)
-	if st.win == nil && s.log.listed[i].n > 0 {
-		s.log.trim(i, before)
-	}
 }
 
 // needsList tells whether entries here or at a lender depend on the slot's list already.
@@ -53,7 +44,7 @@ func (l *changeLog) shedList() bool {
 
 	for i := range l.slots {
 		if l.listed[i].n > 0 && !l.slots[i].needsList() {
-			l.trim(i, maxTime)
+			l.trim(i, math.MaxInt64)
 			return true
 		}
 	}

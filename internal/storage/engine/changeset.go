@@ -2,9 +2,11 @@ package engine
 
 import (
 	"cmp"
-	"math"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/changes"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // changeSet holds the listed keys of one slot in about ChangeBytes each, half of what a map takes.
@@ -12,58 +14,62 @@ import (
 type changeSet struct {
 	places []listedKey
 	n      int
+
 	// mix scatters the fingerprints, which are the same everywhere. Each set draws its own odd number:
 	// keys that came in the order of another set's places would pile up at the start of this one as it grows.
 	mix uint64
+
 	// renewed has for each place the stamp of the key's last renewal, or 0. It is nil until the first,
 	// so it costs nothing where clients renew no TTL.
-	renewed []uint32
-	// lasts has the deadline of that renewal, in seconds, or 0. Only a slot that is too large for a walk has any.
-	lasts []uint32
+	renewed []Stamp
 }
 
-// listedKey is the latest change of a key. Its times are stamps; at is 0 in a free place.
+// listedKey is the latest change of a key.
 type listedKey struct {
+	at          Stamp // 0 in a free place
 	fingerprint uint32
-	at          uint32 // the highest bit is not part of it, but says that the change was blind
-	written     uint32
+
+	// age is one more than the whole ms from the beginning of the value to at; 0: the log does not know when that was.
+	// The highest bit is not part of it, but says that the value was stored blindly.
+	age uint32
 }
 
 const (
 	blindBit = 1 << 31
-	// onlyRenewed is the at of a key that is listed for its renewal alone. It has no stamp.
-	onlyRenewed = blindBit
+	mostAge  = blindBit - 1
+
+	// onlyRenewed is the at of a key that is listed for its renewal alone.
+	onlyRenewed Stamp = -1
 )
 
-// A stamp is the lowest 31 bits of a time in ms, and never 0 for a time. That is enough for
-// twelve days in each direction; times older than maxStampAge are not kept.
-const (
-	stampMask   = blindBit - 1
-	maxStampAge = 1 << 29
-)
+func millisIn(stamp Stamp) Stamp { return stamp / keylog.StampsPerMilli }
 
-func stampOf(ms int64) uint32 {
-	if ms == 0 {
+// begun returns the ms, as a stamp, in which the value was set or created; 0 if that is not known.
+func (k listedKey) begun() Stamp {
+	if k.age == 0 {
 		return 0
 	}
-	return max(uint32(ms)&stampMask, 1)
+	return (millisIn(k.at) + 1 - Stamp(k.age&mostAge)) * keylog.StampsPerMilli
 }
 
-func timeOf(stamp uint32, now int64) int64 {
-	if stamp == 0 {
-		return 0
+// begin notes that the value was set or created at a stamp, which is not above at.
+func (k *listedKey) begin(stamp Stamp, blind bool) {
+	age := millisIn(k.at) + 1 - min(millisIn(stamp), millisIn(k.at))
+	switch {
+	case (stamp <= 0) || (age > mostAge):
+		k.age = 0
+	case blind:
+		k.age = uint32(age) | blindBit
+	default:
+		k.age = uint32(age)
 	}
-	return now + int64(int32((stamp-uint32(now))<<1)>>1)
 }
 
-// isChanged tells whether the place has a change, and not only a renewal.
-func (k listedKey) isChanged() bool { return k.at&stampMask != 0 }
-
-func (k listedKey) change(now int64) Change {
-	if !k.isChanged() {
-		return Change{}
-	}
-	return Change{Fingerprint: k.fingerprint, Blind: k.at&blindBit != 0, At: timeOf(k.at, now), Written: timeOf(k.written, now)}
+// change notes a change that leaves the beginning of the value as it is.
+func (k *listedKey) change(stamp Stamp) {
+	begun := k.begun()
+	k.at = max(k.at, stamp)
+	k.begin(begun, k.age&blindBit != 0)
 }
 
 // place returns where a fingerprint is, or the free place where it belongs. The set must have places.
@@ -95,7 +101,6 @@ func (c *changeSet) add(k listedKey) int {
 	i := c.place(k.fingerprint)
 	c.places[i] = k
 	c.n++
-
 	return i
 }
 
@@ -104,68 +109,103 @@ func (c *changeSet) rebuild(n int) {
 	old := *c
 	*c = changeSet{places: slices.Grow([]listedKey(nil), n+n/2+4), n: n, mix: cmp.Or(old.mix, rand.Uint64()|1)}
 	c.places = c.places[:cap(c.places)] // the allocator has rounded up
+
 	for from, k := range old.places {
 		if k.at != 0 {
 			to := c.place(k.fingerprint)
 			c.places[to] = k
 			c.setRenewed(to, old.renewedAt(from))
-			c.setDeadline(to, old.deadlineAt(from))
 		}
 	}
 }
 
-func (c *changeSet) renewedAt(place int) (stamp uint32) {
+func (c *changeSet) renewedAt(place int) Stamp {
 	if c.renewed == nil {
 		return 0
 	}
-
 	return c.renewed[place]
 }
 
-func (c *changeSet) setRenewed(place int, stamp uint32) {
+func (c *changeSet) setRenewed(place int, stamp Stamp) {
 	if c.renewed == nil && stamp != 0 {
-		c.renewed = make([]uint32, len(c.places))
+		c.renewed = make([]Stamp, len(c.places))
 	}
 	if c.renewed != nil {
 		c.renewed[place] = stamp
 	}
 }
 
-// deadlineAt is Renewal.Deadline of a place, rounded up to a second; 0 if it was not kept.
-func (c *changeSet) deadlineAt(place int) int64 {
-	switch {
-	case c.lasts == nil:
-		return 0
-	case c.lasts[place] == math.MaxUint32:
-		return NoDeadline
-	}
+// records returns what the set says of each key: its beginning, its last change and its last renewal.
+func (c *changeSet) records() []changes.Record {
+	records := slices.Grow([]changes.Record(nil), c.n)
+	for place, k := range c.places {
+		key := uint64(k.fingerprint)
+		if renewed := c.renewedAt(place); renewed != 0 {
+			records = append(records, changes.Record{Key: key, Stamp: renewed, Kind: changes.Renewed})
+		}
+		if k.at <= 0 {
+			continue
+		}
 
-	return int64(c.lasts[place]) * 1000
+		beginning := changes.Record{Key: key, Stamp: k.begun() + 1, Kind: changes.Created}
+		if k.age&blindBit != 0 {
+			beginning.Kind = changes.Set
+		}
+		last := changes.Record{Key: key, Stamp: k.at, Kind: changes.Changed}
+		switch k.age & mostAge {
+		case 0:
+		case 1:
+			last.Kind = beginning.Kind
+		default:
+			records = append(records, beginning)
+		}
+		records = append(records, last)
+	}
+	return records
 }
 
-func (c *changeSet) setDeadline(place int, deadline int64) {
-	if (c.lasts == nil) && (deadline != 0) {
-		c.lasts = make([]uint32, len(c.places))
+// trim forgets the changes and renewals before a stamp, and returns the latest of them.
+func (c *changeSet) trim(before Stamp) (floor Stamp) {
+	left := 0
+	for place := range c.places {
+		if renewed := c.renewedAt(place); renewed < before {
+			floor = max(floor, renewed)
+			c.setRenewed(place, 0)
+		}
+
+		k := &c.places[place]
+		if k.at >= before {
+			left++
+			continue
+		}
+
+		floor = max(floor, k.at)
+		if c.renewedAt(place) == 0 {
+			*k = listedKey{}
+		} else {
+			left++
+			*k = listedKey{fingerprint: k.fingerprint, at: onlyRenewed}
+		}
 	}
-	if c.lasts != nil {
-		c.lasts[place] = uint32(min((deadline+999)/1000, math.MaxUint32))
+
+	if left == 0 {
+		*c = changeSet{}
+	} else if left < c.n {
+		c.rebuild(left)
 	}
+	return floor
 }
 
-// count returns how many keys have a change, and how many a renewal. A key may have both.
-func (c *changeSet) count() (changes, renewals int) {
-	if c.renewed == nil {
-		return c.n, 0
-	}
-
-	for i, k := range c.places {
-		if k.isChanged() {
-			changes++
-		}
-		if c.renewed[i] != 0 {
-			renewals++
+// redate makes the changes up to a stamp so much later. Values that began before a doubt stay in it.
+func (c *changeSet) redate(by, upTo, doubted Stamp) {
+	for place := range c.places {
+		k := &c.places[place]
+		switch {
+		case (k.at <= 0) || (k.at > upTo):
+		case k.begun() < doubted:
+			k.change(k.at + by)
+		default:
+			k.at += by
 		}
 	}
-
-	return changes, renewals
 }

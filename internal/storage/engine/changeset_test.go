@@ -1,43 +1,46 @@
 package engine
 
 import (
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"unsafe"
+
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
-// The log is held against a map, through growth and trimming, and across the wrap of its stamps.
+// The log is held against a map, through growth and trimming.
 func TestChangeLogAgainstAMap(t *testing.T) {
 	e, c := logged(t)
-	c.ms.Store(3<<31 - 40_001)
-	r, want := rand.New(rand.NewPCG(1, 1)), map[uint32]Change{}
+	r := rand.New(rand.NewPCG(1, 1))
+	model := map[uint64][]changes.Record{} // the beginning of a key, if it has one, and its last change
+
 	for step := range 40_000 {
-		c.add(2) // never a multiple of 2^31, which a stamp cannot tell from 1 ms later
-		k := Change{Fingerprint: r.Uint32N(3000), At: c.now(), Blind: r.IntN(2) == 0}
-		k.Written = want[k.Fingerprint].Written
-		if k.Blind {
-			k.Written = k.At
+		c.add(2)
+		k := changes.Record{Key: r.Uint64N(3000), Stamp: e.stamp() + 1, Kind: changes.Kind(r.IntN(int(changes.Renewed)))}
+		if had := model[k.Key]; (k.Kind == changes.Changed) && (had != nil) && (had[0].Kind != changes.Changed) {
+			model[k.Key] = []changes.Record{had[0], k}
+		} else {
+			model[k.Key] = []changes.Record{k}
 		}
-		want[k.Fingerprint] = k
-		e.AddChanges(1, Changes{Keys: []Change{k}})
+		addRecords(e, k)
 		if step%5000 != 4999 {
 			continue
 		}
-		before := c.in(-r.Int64N(8000))
+
+		before := stampAt(c.in(-r.Int64N(8000)))
 		e.TrimChanges(before)
-		for fingerprint, k := range want {
-			if k.At < before {
-				delete(want, fingerprint)
-			}
+		maps.DeleteFunc(model, func(_ uint64, of []changes.Record) bool { return of[len(of)-1].Stamp < before })
+
+		if listed, _, _ := e.Listed(); (listed != int64(len(model))) || (e.ListedIn(1) != listed) {
+			t.Fatalf("step %d: %d keys are counted as %d", step, len(model), listed)
 		}
-		got := e.Changes(1, false).Keys
-		if listed, _, _ := e.Listed(); len(got) != len(want) || listed != int64(len(want)) || e.ListedIn(1) != listed {
-			t.Fatalf("step %d: %d keys, counted as %d, want %d", step, len(got), listed, len(want))
-		}
-		for _, k := range got {
-			if k != want[k.Fingerprint] {
-				t.Fatalf("step %d: %+v, want %+v", step, k, want[k.Fingerprint])
-			}
+
+		got := sortRecords(e.Changes(1, false).Records)
+		want := sortRecords(slices.Concat(slices.Collect(maps.Values(model))...))
+		if !slices.Equal(got, want) {
+			t.Fatalf("step %d: the log's %d records differ from the map's %d", step, len(got), len(want))
 		}
 	}
 }
@@ -64,14 +67,14 @@ func TestFullChangeListTakesItsBytes(t *testing.T) {
 func TestChangeLogThatIsPutBackStaysScattered(t *testing.T) {
 	const keys = 20_000
 
-	e, c := logged(t)
+	e, _ := logged(t)
 	random := rand.New(rand.NewPCG(1, 1))
 	for range keys {
-		e.AddChanges(1, Changes{Keys: []Change{{Fingerprint: random.Uint32(), At: c.now()}}})
+		addRecords(e, changes.Record{Key: uint64(random.Uint32()), Stamp: e.stamp(), Kind: changes.Changed})
 	}
 
 	taken := e.Changes(1, true)
-	e.AddChanges(1, Changes{Keys: taken.Keys[:keys/2]})
+	addRecords(e, taken.Records[:keys/2]...)
 
 	s, _ := e.hold(1)
 	defer s.unlock()

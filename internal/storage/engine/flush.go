@@ -259,12 +259,11 @@ func (e *Engine) RemoveIf(slot uint16, cause Cause, gone func(db DB, key []byte,
 	})
 }
 
-// RemoveOlder removes the entries that no client is known to have written since a time, in a
+// RemoveOlder removes the entries that no client is known to have set or created since a stamp, in a
 // part of a slot: keys are spread at random between 0 and 1.
-func (e *Engine) RemoveOlder(slot uint16, cause Cause, since int64, from, to float64) int {
-	now := e.now()
+func (e *Engine) RemoveOlder(slot uint16, cause Cause, since Stamp, from, to float64) int {
 	return e.removeIn(slot, cause, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), byNode, func(s *shard, r record) bool {
-		return s.log.listed == nil || s.log.lastChange(e.place(slot), s.fingerprint(r), now).Written < since
+		return s.log.lastChange(e.place(slot), s.fingerprint(r)).begun() < since
 	})
 }
 

@@ -3,7 +3,9 @@ package engine
 import (
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
@@ -24,19 +26,17 @@ func (e *Engine) isFollowed(slot uint16) bool {
 	return (routes != nil) && routes.Some.Has(slot)
 }
 
-// tellFollowers is the consumer behind toFollowers.
-func (s *shard) tellFollowers(routes *keylog.Routes, m *mutation) {
-	c := keylog.Change{Key: m.key, Hash: m.h, Slot: m.slot, DB: m.db}
-	if s.outdatesCopies(m) {
-		c.Flags |= keylog.Outdates
-	}
-	if m.event == EventTTL {
-		c.Flags |= keylog.Redated
+// tellFollowers is the consumer behind toFollowers. It also hears of the changes that have found no key.
+func (s *shard) tellFollowers(routes *keylog.Routes, m *mutation, to audience) {
+	c := keylog.Change{Key: m.key, Hash: m.h, Slot: m.slot, DB: m.db, Flags: s.flagsOf(m, to)}
+	if to&toFollowers == 0 {
+		s.tellFollowersOfMiss(routes, &c)
+		return
 	}
 
 	// During an import, a key that is absent here may have a value elsewhere.
-	fetched := (m.effect == created) && (m.origin == byHandoff)
-	if fetched || ((m.effect == created) && (s.windows == 0)) {
+	fetched := (m.origin == byHandoff) && (m.event == EventWrite)
+	if (m.effect == created) && (fetched || (s.windows == 0)) {
 		c.Flags |= keylog.Created
 	}
 	if fetched {
@@ -49,6 +49,103 @@ func (s *shard) tellFollowers(routes *keylog.Routes, m *mutation) {
 	s.logForAll(routes, &c)
 }
 
+// flagsOf returns what a follower needs to keep the change log.
+func (s *shard) flagsOf(m *mutation, to audience) (flags keylog.Flags) {
+	if m.event == EventTTL {
+		flags |= keylog.Redated
+	}
+	if (to&toLog == 0) || s.txn.expiring {
+		return flags
+	}
+
+	flags |= keylog.ByClient
+	if !m.renewal {
+		flags |= keylog.Outdates
+	}
+	if m.anew && (m.basis == 0) {
+		flags |= keylog.Anew
+	}
+	if m.anew && m.blind {
+		flags |= keylog.Blind
+	}
+	return flags
+}
+
+// tellFollowersOfMiss is for a change that has left the key absent. It concerns only other copies: that of the
+// follower, or those that it would have to judge after a takeover.
+func (s *shard) tellFollowersOfMiss(routes *keylog.Routes, c *keylog.Change) {
+	if (c.Flags&keylog.ByClient == 0) || !s.served(s.e.place(c.Slot)) {
+		return
+	}
+
+	importing := s.slot(c.Slot).win != nil
+	wanted := importing || s.e.Lists()
+	for _, i := range routes.Slots[c.Slot] {
+		wanted = wanted || ((i != 0) && routes.Followers[i].HasOthers.Load())
+	}
+	if !importing {
+		c.Flags |= keylog.Created
+	}
+	if wanted {
+		s.logForAll(routes, c)
+	}
+}
+
+// tellFollowersOfPurge gives a slot a record for the keys of a prefix.
+func (s *shard) tellFollowersOfPurge(slot uint16, prefix Prefix) {
+	if routes := s.e.routes.Load(); routes != nil {
+		const flags = keylog.Flush | keylog.Purge | keylog.Outdates | keylog.ByClient
+		s.logForAll(routes, &keylog.Change{Key: []byte(prefix.Scope()), Slot: slot, Flags: flags})
+	}
+}
+
+// ListUnconfirmed lets the change log name what a follower may lack of some slots, although it was not listing keys
+// when they changed. The follower's Log must have had all their changes from a stamp on, and must still get them.
+func (e *Engine) ListUnconfirmed(f *keylog.Follower, slots *ring.SlotSet, since Stamp) {
+	for s := range e.eachShard {
+		if s.log.unlisted == nil {
+			return
+		}
+
+		for r := range f.Unconfirmed(s.id) {
+			switch {
+			case !slots.Has(r.Slot) || ((r.Flags&keylog.ByClient == 0) && !s.log.mayHideChange(e.place(r.Slot), r)):
+			case r.Flags&keylog.Flush != 0:
+				s.log.addRemoval(e.place(r.Slot), changes.Removal{Scope: changes.Scope(r.Name), Stamp: r.Last})
+			default:
+				s.log.addRecord(e.place(r.Slot), unconfirmedRecord(r))
+			}
+		}
+
+		floor := max(f.Floor(s.id), since, 1)
+		for i := range s.slots {
+			if slots.Has(s.slotNumber(i)) {
+				s.log.unlisted[i] = min(s.log.unlisted[i], floor)
+			}
+		}
+	}
+}
+
+// mayHideChange tells whether a removal that no client has asked for must count as a change. A later delete of an evicted
+// key has found nothing, and was not sent. And a purge is noted before it removes its keys.
+func (l *changeLog) mayHideChange(i int, r keylog.Record) bool {
+	if r.Flags&(keylog.Fetched|keylog.Redated) != 0 {
+		return false
+	}
+
+	mayBeOf := func(p Purge) bool { return (p.At <= r.Last) && (r.Last < p.At+changes.ClearlyLater) }
+	return (r.Last <= l.unlisted[i]) || ((l.purges != nil) && slices.ContainsFunc(l.purges[i], mayBeOf))
+}
+
+// unconfirmedRecord never says when the value began: the change log itself knows that better.
+func unconfirmedRecord(r keylog.Record) changes.Record {
+	record := changes.Record{Key: uint64(Fingerprint(r.Name)), Stamp: r.Last, Kind: changes.Changed}
+	if r.Flags&(keylog.ByClient|keylog.Outdates) == keylog.ByClient {
+		record.Kind = changes.Renewed
+	}
+	return record
+}
+
 // tellFollowersOfFlush gives each followed slot of the shard a record. name is that of a whole database, or empty for all.
 func (s *shard) tellFollowersOfFlush(name []byte) {
 	routes := s.e.routes.Load()
@@ -57,7 +154,7 @@ func (s *shard) tellFollowersOfFlush(name []byte) {
 	}
 
 	for i := range s.slots {
-		s.logForAll(routes, &keylog.Change{Key: name, Slot: s.slotNumber(i), Flags: keylog.Flush | keylog.Outdates})
+		s.logForAll(routes, &keylog.Change{Key: name, Slot: s.slotNumber(i), Flags: keylog.Flush | keylog.Outdates | keylog.ByClient})
 	}
 }
 

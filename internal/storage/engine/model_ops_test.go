@@ -360,10 +360,10 @@ func opDelete(m *model, t *tape) error {
 	if ok != (k != nil) {
 		return fmt.Errorf("delete is %v", ok)
 	}
+	m.touch(slot, key)
 	if m.keys[slot][key] != nil && k == nil {
 		return nil // it expired just now: the feed says so
 	}
-	m.touch(slot, key)
 	m.forget(slot, key)
 	return nil
 }

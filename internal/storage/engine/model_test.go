@@ -326,7 +326,9 @@ func (m *model) replay(shard int, ev Event) error {
 		m.expect = slices.Delete(m.expect, at, at+1)
 		return nil
 	}
-	m.touch(ev.Slot, string(ev.Key))
+	if ev.Kind != EventExpire {
+		m.touch(ev.Slot, string(ev.Key))
+	}
 	m.forget(ev.Slot, string(ev.Key))
 	return nil
 }
@@ -353,7 +355,6 @@ func (m *model) set(slot uint16, key string, typ Type, value []byte, deadline in
 	before := m.live(slot, key)
 	past := deadline != 0 && m.clock > deadline
 	m.writing = key
-	hadWindow := m.windows[slot].touched != nil
 	err := write()
 	switch {
 	case errors.Is(err, errs.ErrTooLarge):
@@ -381,7 +382,7 @@ func (m *model) set(slot uint16, key string, typ Type, value []byte, deadline in
 		if before != nil {
 			m.want(EventDelete, slot, key)
 			m.count.deleted++
-		} else if hadWindow { // a reserve may have the key
+		} else if m.serving[slot] && m.e.Window(slot).Open { // followers hear of misses during an import
 			m.want(EventDelete, slot, key)
 		}
 		if err := m.enforceLimit(); err != nil {

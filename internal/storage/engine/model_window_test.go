@@ -57,8 +57,7 @@ func opAdd(m *model, t *tape) error {
 	if err != nil || got != want {
 		return fmt.Errorf("%v %v, want %v", got, err, want)
 	}
-	switch got {
-	case Added:
+	if got == Added {
 		if err := m.stored(slot, key, typ, len(value), deadline); err != nil {
 			return err
 		}
@@ -70,8 +69,6 @@ func opAdd(m *model, t *tape) error {
 		m.put(slot, key, typ, value, deadline)
 		m.windows[slot] = w
 		m.count.added++
-	case Expired:
-		m.touch(slot, key)
 	}
 	return nil
 }

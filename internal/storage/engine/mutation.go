@@ -85,7 +85,6 @@ const (
 	toWatches
 	toObserver
 	toFollowers
-	toReserves // see tellReserves
 
 	toWatchers = toWatches | toObserver
 	toAll      = toLog | toWindow | toWatchers | toFollowers
@@ -93,11 +92,11 @@ const (
 
 // A consumer hears of a mutation if both its origin and its effect concern it.
 var (
-	audienceOfOrigin = [4]audience{byNode: toAll &^ toLog, byClient: toAll | toReserves, byHandoff: toWatchers | toFollowers, byFlush: toWatches}
+	audienceOfOrigin = [4]audience{byNode: toAll &^ toLog, byClient: toAll, byHandoff: toWatchers | toFollowers, byFlush: toWatches}
 	audienceOfEffect = [8]audience{
 		unchanged: toLog,
-		absent:    toLog | toWindow | toReserves,
-		lapsed:    toLog | toWindow | toReserves | toWatchers,
+		absent:    toLog | toWindow,
+		lapsed:    toLog | toWindow | toWatchers,
 		created:   toAll,
 		updated:   toAll,
 		removed:   toAll,
@@ -111,7 +110,7 @@ type mutation struct {
 	h          uint64
 	deadline   int64
 	now        int64 // unread until it is needed
-	basis      int64 // see Txn
+	basis      Stamp // see Txn
 	known      loc   // where this hold has just found the record; 0: it has to be sought
 	slot       uint16
 	db         DB
@@ -127,7 +126,8 @@ type mutation struct {
 	effect  effect
 	cause   Cause // for the departure log; 0: none
 	written bool  // a client has stored a value,
-	blind   bool  // without having read any
+	blind   bool  // without having read any,
+	anew    bool  // or its beginning has to be noted for another reason; after fills this in
 	redated bool  // only the deadline has changed,
 	renewal bool  // and is no earlier: renewal.go
 }
@@ -192,6 +192,7 @@ func (s *shard) beforeOutdating(m *mutation) {
 // after tells what has come of m. Its key must still be readable.
 func (s *shard) after(m *mutation, what effect) {
 	m.effect = what
+	m.anew = m.written && (m.blind || (what == created) || !s.holder().edits || (m.basis != 0))
 	if m.cause != 0 && s.departed.size != 0 {
 		s.noteDeparture(m)
 	}
@@ -224,17 +225,15 @@ func (s *shard) deliver(m *mutation, to audience) {
 			s.logChange(m)
 		}
 	}
-	if s.windows > 0 && to&toWindow != 0 {
-		if to&toReserves != 0 {
-			s.tellReserves(m)
-		}
+	// An entry that expires here may have been renewed at the node from which the slot imports.
+	if (s.windows > 0) && (to&toWindow != 0) && ((m.event != EventExpire) || (to&toLog != 0)) {
 		s.touch(m)
 	}
 	if s.watched != nil && to&toWatches != 0 {
 		s.watched.noteChange(m)
 	}
-	if routes := s.e.routes.Load(); (routes != nil) && (to&toFollowers != 0) && routes.Some.Has(m.slot) {
-		s.tellFollowers(routes, m)
+	if routes := s.e.routes.Load(); (routes != nil) && (to&(toFollowers|toLog) != 0) && routes.Some.Has(m.slot) {
+		s.tellFollowers(routes, m, to)
 	}
 	if o := s.e.observer.Load(); o != nil && to&toObserver != 0 {
 		s.tell(o, m)
@@ -244,10 +243,10 @@ func (s *shard) deliver(m *mutation, to audience) {
 // afterFlush is after for the removal of all entries of the shard. detach has ended its import
 // windows and fences.
 func (s *shard) afterFlush() {
-	now := s.e.now()
+	stamp := s.e.stamp()
 	for i := range s.slots {
 		if s.served(i) && s.log.flushed != nil {
-			s.log.flushed[i] = now
+			s.log.flushed[i] = stamp
 		}
 		if s.served(i) && s.audit != nil {
 			s.audit.Flushed(s.slotNumber(i))
@@ -260,7 +259,7 @@ func (s *shard) afterFlush() {
 // beforeFlushDB begins the removal of all entries of a database from the shard. From here on none
 // from before comes in, be it from a previous owner, an old cache or a member that was away.
 func (s *shard) beforeFlushDB(db DB) {
-	flush := []DBFlush{{db, s.e.now()}}
+	flush := s.e.logs.purges.listOf(Purge{Prefix{DB: db}, s.e.stamp()})
 	bySlot := s.fenced || s.windows > 0 || s.log.flushed != nil || s.audit != nil
 	for i := 0; bySlot && i < len(s.slots); i++ {
 		s.endFences(i)
@@ -268,7 +267,7 @@ func (s *shard) beforeFlushDB(db DB) {
 			win.bar(db)
 		}
 		if s.served(i) && s.log.flushed != nil {
-			s.log.logDBFlushes(i, flush)
+			s.log.addPurges(i, flush)
 		}
 		if s.served(i) && s.audit != nil {
 			s.audit.FlushedDB(s.slotNumber(i), db)

@@ -7,11 +7,13 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/lib/invariant"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
 // hold runs fn in a hold of the slot.
@@ -401,11 +403,11 @@ func TestNoWriteOfACollectionIsBlind(t *testing.T) {
 	mustPutPages(t, e, 0, keyFor(0), 10, 1000, 0)
 	hold(e, 0, func(tx *Txn) { _ = tx.Put(keyFor(1), TypeSet, []byte("packed"), 0) })
 	mustSet(t, e, 0, keyFor(2), nil, 0)
-	changes := e.Changes(0, false).Keys
-	for _, c := range changes {
-		if len(changes) != 3 || c.Written == 0 || c.Blind != (c.Fingerprint == Fingerprint(keyFor(2))) {
-			t.Errorf("%+v of %d changes", c, len(changes))
-		}
+
+	now := e.stamp()
+	want := []changes.Record{recordOf(keyFor(0), now, changes.Created), recordOf(keyFor(1), now, changes.Created), recordOf(keyFor(2), now, changes.Set)}
+	if got := e.Changes(0, false).Records; !slices.Equal(sortRecords(got), sortRecords(want)) {
+		t.Errorf("the log has %+v, want %+v", got, want)
 	}
 }
 

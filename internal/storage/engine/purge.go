@@ -58,7 +58,7 @@ func (e *Engine) NewPurger(o PurgeOptions) *Purger {
 			}
 		}
 	}
-	p.purge = []Purge{{o.Prefix, e.now()}} // no earlier than the opening of any of those slots
+	p.purge = []Purge{{o.Prefix, e.stamp()}} // no earlier than the opening of any of those slots
 	if !o.DryRun {
 		e.AddRecentPurges(p.purge)
 	}
@@ -105,7 +105,8 @@ func (p *Purger) note(s *shard, slot uint16) {
 	}
 	i := p.e.place(slot)
 	if s.log.unlisted != nil {
-		s.log.setPurges(i, p.with(s.log.purgesOf(i)))
+		s.log.addPurges(i, p.e.logs.purges.listOf(Purge{p.o.Prefix, p.e.stamp()}))
+		s.tellFollowersOfPurge(slot, p.o.Prefix)
 	}
 	if win := s.slots[i].win; win != nil {
 		win.purged = p.with(win.purged)

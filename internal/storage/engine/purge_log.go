@@ -5,21 +5,21 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
-// The change log has a purge as one record, however many keys it has removed, and never forgets it.
+// The change log has a purge as one record, however many keys it has removed.
 // Lists of purges are immutable, since most slots share theirs.
 
 const (
 	// MaxPurges is how many purges a list keeps apart. Beyond that the oldest two of a database become
 	// one, with the beginning that their prefixes have in common: that removes more, never less. So a
 	// list can have one more for each database.
-	MaxPurges = 256
-	// MaxPurgeList is the greatest length of a list.
-	MaxPurgeList = MaxPurges + dbkey.MaxDatabases
-	// recentPurges is for how many ms RecentPurges has one: as long as a vanished member is looked for.
-	recentPurges = 3600 * 1000
+	MaxPurges = 64
+	// recentPurges is for how long RecentPurges has one: as long as a vanished member is looked for.
+	recentPurges = 3600 * 1000 * keylog.StampsPerMilli
 )
 
 // Prefix stands for the keys of a database that begin with a text.
@@ -36,8 +36,22 @@ func (p Prefix) Covers(db DB, key []byte) bool {
 // Purge says when the keys of a prefix were removed.
 type Purge struct {
 	Prefix
-	At int64
+	At Stamp
 }
+
+// Scope names the keys of a prefix in a History.
+func (p Prefix) Scope() changes.Scope {
+	return changes.Scope(dbkey.Whole(p.DB)) + changes.Scope(p.Text)
+}
+
+// PrefixOf reverses Prefix.Scope.
+func PrefixOf(s changes.Scope) Prefix {
+	db, text := dbkey.Split(string(s))
+	return Prefix{db, text}
+}
+
+// Removal is the purge as a History has it.
+func (p Purge) Removal() changes.Removal { return changes.Removal{Scope: p.Scope(), Stamp: p.At} }
 
 // JoinPurges returns the latest purge of each prefix, the oldest first. It changes neither list, and
 // may return one of them.
@@ -48,7 +62,7 @@ func JoinPurges(a, b []Purge) []Purge {
 	case len(b) == 0 || slices.Equal(a, b):
 		return a
 	}
-	latest := make(map[Prefix]int64, len(a)+len(b))
+	latest := make(map[Prefix]Stamp, len(a)+len(b))
 	for _, p := range slices.Concat(a, b) {
 		latest[p.Prefix] = max(latest[p.Prefix], p.At)
 	}
@@ -78,14 +92,6 @@ func commonBeginning(a, b string) string {
 		n++
 	}
 	return a[:n]
-}
-
-// LastPurge returns the time of the latest purge; 0 if there was none.
-func (c *Changes) LastPurge() (last int64) {
-	for _, p := range c.Purges {
-		last = max(last, p.At)
-	}
-	return last
 }
 
 // purgesOf returns the purges of slot i of the shard.
@@ -118,6 +124,7 @@ func (l *changeLog) addPurges(i int, list []Purge) {
 type purgeLog struct {
 	mu     sync.Mutex // the last lock to be taken
 	recent []Purge
+	latest []Purge               // see listOf
 	joined map[[2]*Purge][]Purge // the latest results of join, by the first elements of its arguments
 }
 
@@ -144,7 +151,7 @@ func (e *Engine) RecentPurges() []Purge { return e.AddRecentPurges(nil) }
 
 // AddRecentPurges adds to RecentPurges, and returns them.
 func (e *Engine) AddRecentPurges(list []Purge) []Purge {
-	l, since := &e.logs.purges, e.now()-recentPurges
+	l, since := &e.logs.purges, e.stamp()-recentPurges
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.recent = JoinPurges(l.recent, list)
@@ -152,4 +159,24 @@ func (e *Engine) AddRecentPurges(list []Purge) []Purge {
 		l.recent = slices.DeleteFunc(slices.Clone(l.recent), old)
 	}
 	return l.recent
+}
+
+// listOf returns a list of one purge. Slots that have it at the same stamp get the same list.
+func (l *purgeLog) listOf(p Purge) []Purge {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if (len(l.latest) == 0) || (l.latest[0] != p) {
+		l.latest = []Purge{p}
+	}
+	return l.latest
+}
+
+// trimPurges makes the purges of slot i of the shard unlisted, once all of them are from before a stamp.
+func (l *changeLog) trimPurges(i int, before Stamp) {
+	list := l.purgesOf(i)
+	if (len(list) > 0) && (list[len(list)-1].At < before) {
+		l.unlisted[i] = max(l.unlisted[i], list[len(list)-1].At)
+		l.setPurges(i, nil)
+	}
 }

@@ -47,7 +47,7 @@ func TestPurgeRemovesExactlyItsPrefix(t *testing.T) {
 		if p.Keys != keys/4 || longest > 256 {
 			t.Errorf("dry run %v: %d keys, and %d looks in one hold", dryRun, p.Keys, longest)
 		}
-		if noted := len(e.Changes(77, false).Purges) == 1; noted == dryRun {
+		if noted := len(e.Changes(77, false).Removals) == 1; noted == dryRun {
 			t.Errorf("dry run %v: an empty slot has the log %+v", dryRun, e.Changes(77, false))
 		}
 	}
@@ -96,7 +96,7 @@ func TestPurgedKeysComeFromNoPreviousOwnerOrOldCache(t *testing.T) {
 func TestAFullListOfPurgesForgetsNone(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	var all, list []Purge
-	for at := range int64(2 * MaxPurges) {
+	for at := range Stamp(2 * MaxPurges) {
 		p := Purge{Prefix{DB(random.IntN(3)), fmt.Sprint("tenant:", random.IntN(5000), ":")}, 1 + at}
 		all, list = append(all, p), JoinPurges(list, []Purge{p})
 	}
@@ -110,5 +110,29 @@ func TestAFullListOfPurgesForgetsNone(t *testing.T) {
 	}
 	if purged(list, 0, []byte("user:1")) {
 		t.Error("it covers a key that has nothing in common with any prefix")
+	}
+}
+
+func TestTrimmedPurgesBecomeAFloorOnceAllAreOld(t *testing.T) {
+	e, c := logged(t)
+	e.OpenWindow(2, 10)
+	p := newPurger(e, PurgeOptions{Prefix: Prefix{Text: "a"}})
+	p.Slot(1)
+	c.add(5000)
+	e.Keyspace(nil).In(3).FlushDB()
+	last := e.stamp()
+	c.add(60_000)
+
+	e.TrimChanges(last + removalsFor)
+	if log := e.Changes(1, false); (len(log.Removals) != 2) || (log.Floor != 0) {
+		t.Errorf("while one purge is recent, the log is %+v", log)
+	}
+
+	e.TrimChanges(last + removalsFor + 1)
+	if log := e.Changes(1, false); (len(log.Removals) != 0) || (log.Floor != last) {
+		t.Errorf("the log is %+v, want only a floor at %d", log, last)
+	}
+	if log := e.Changes(2, false); (len(log.Removals) != 1) || (log.Floor != 0) {
+		t.Errorf("a slot that imports has the log %+v, want its flush", log)
 	}
 }

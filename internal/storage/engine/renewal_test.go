@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
 
 func TestRenewalIsToldFromAChange(t *testing.T) {
@@ -15,25 +17,26 @@ func TestRenewalIsToldFromAChange(t *testing.T) {
 		return func(tx *Txn) { tx.SetDeadline(key, tx.Now()+in) }
 	}
 	persist := func(tx *Txn) { tx.SetDeadline(key, 0) }
+	renewed := []changes.Kind{changes.Renewed}
+	changed := []changes.Kind{changes.Changed}
 
 	for _, tc := range []struct {
-		name    string
-		ttl     int64 // of the entry; 0: none; -1: there is no entry
-		do      func(tx *Txn)
-		changes int
-		renews  int
+		name string
+		ttl  int64 // of the entry; 0: none; -1: there is no entry
+		do   func(tx *Txn)
+		want []changes.Kind
 	}{
-		{"a later deadline", 100, redate(200), 0, 1},
-		{"the same deadline", 100, redate(100), 0, 1},
-		{"none any more", 100, persist, 0, 1},
-		{"an earlier deadline", 100, redate(99), 1, 0},
-		{"a first deadline", 0, redate(200), 1, 0},
-		{"a deadline that has passed", 100, redate(-1), 1, 0},
-		{"a key that is absent", -1, redate(200), 1, 0},
+		{"a later deadline", 100, redate(200), renewed},
+		{"the same deadline", 100, redate(100), renewed},
+		{"none any more", 100, persist, renewed},
+		{"an earlier deadline", 100, redate(99), changed},
+		{"a first deadline", 0, redate(200), changed},
+		{"a deadline that has passed", 100, redate(-1), changed},
+		{"a key that is absent", -1, redate(200), changed},
 		{"expiry of a part", 100, func(tx *Txn) {
 			tx.Expiring()
 			_ = tx.Set(key, []byte("less"), tx.Now()+100)
-		}, 0, 0},
+		}, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			e, c := logged(t)
@@ -50,18 +53,19 @@ func TestRenewalIsToldFromAChange(t *testing.T) {
 			tc.do(tx)
 			tx.Unlock()
 
-			if log := e.Changes(1, true); len(log.Keys) != tc.changes || len(log.Renewals) != tc.renews || log.Unlisted != 0 {
+			kinds := kindsIn(e, 1)
+			if log := e.Changes(1, true); !slices.Equal(kinds, tc.want) || (log.Floor != 0) {
 				t.Errorf("the log is %+v", log)
 			}
 			for _, ev := range feed.Read() {
-				if ev.Outdates != (tc.changes > 0) {
+				if ev.Outdates != slices.Equal(tc.want, changed) {
 					t.Errorf("replicas hear %+v", ev)
 				}
 			}
 
 			// The next hold must be an ordinary one.
 			mustSet(t, e, 1, key, []byte("next"), 0)
-			if events := feed.Read(); len(e.Changes(1, false).Keys) != 1 || len(events) != 1 || !events[0].Outdates {
+			if events := feed.Read(); !slices.Equal(kindsIn(e, 1), []changes.Kind{changes.Set}) || (len(events) != 1) || !events[0].Outdates {
 				t.Errorf("the next write is no change: %+v", events)
 			}
 		})
@@ -81,7 +85,7 @@ func TestExpiryReachesReplicasAndOutdatesNone(t *testing.T) {
 	if len(events) != 1 || events[0].Kind != EventExpire || events[0].Outdates {
 		t.Errorf("replicas hear %+v", events)
 	}
-	if log := e.Changes(1, false); !reflect.DeepEqual(log, Changes{}) {
+	if log := e.Changes(1, false); !reflect.DeepEqual(log, changes.Changes{}) {
 		t.Errorf("the log is %+v", log)
 	}
 }
@@ -90,55 +94,40 @@ func TestExpiryReachesReplicasAndOutdatesNone(t *testing.T) {
 func TestRenewalNeverReplacesAChange(t *testing.T) {
 	e, c := logged(t)
 	r := rand.New(rand.NewPCG(1, 1))
-	changes := map[uint32]Change{}
-	renewals := map[uint32]int64{}
+	changed := map[uint64]changes.Record{}
+	renewed := map[uint64]changes.Record{}
 
 	for step := range 20_000 {
 		c.add(1)
-		fingerprint := r.Uint32N(1500)
+		k := changes.Record{Key: r.Uint64N(1500), Stamp: e.stamp(), Kind: changes.Renewed}
 		if r.IntN(3) == 0 {
-			changes[fingerprint] = Change{Fingerprint: fingerprint, At: c.now()}
-			delete(renewals, fingerprint)
-			e.AddChanges(1, Changes{Keys: []Change{changes[fingerprint]}})
+			k.Kind = changes.Changed
+			changed[k.Key] = k
+			delete(renewed, k.Key)
 		} else {
-			renewals[fingerprint] = c.now()
-			e.AddChanges(1, Changes{Renewals: []Renewal{{Fingerprint: fingerprint, At: c.now()}}})
+			renewed[k.Key] = k
 		}
+		addRecords(e, k)
 		if step%2500 != 2499 {
 			continue
 		}
 
-		before := c.in(-r.Int64N(4000))
+		before := stampAt(c.in(-r.Int64N(4000)))
 		e.TrimChanges(before)
+		trimmed := func(_ uint64, k changes.Record) bool { return k.Stamp < before }
+		maps.DeleteFunc(changed, trimmed)
+		maps.DeleteFunc(renewed, trimmed)
 
-		var want Changes
-		keys := int64(0)
-		for fingerprint := range uint32(1500) {
-			records := want.Len()
-			if k := changes[fingerprint]; k.At >= before {
-				want.Keys = append(want.Keys, k)
-			} else {
-				delete(changes, fingerprint)
-			}
-			if at := renewals[fingerprint]; at >= before {
-				want.Renewals = append(want.Renewals, Renewal{Fingerprint: fingerprint, At: at})
-			} else {
-				delete(renewals, fingerprint)
-			}
-			keys += int64(min(want.Len()-records, 1))
+		got := sortRecords(e.Changes(1, false).Records)
+		want := sortRecords(slices.AppendSeq(slices.Collect(maps.Values(changed)), maps.Values(renewed)))
+		if !slices.Equal(got, want) {
+			t.Fatalf("step %d: the log's %d records are not the %d changes and %d renewals", step, len(got), len(changed), len(renewed))
 		}
 
-		got := e.Changes(1, false)
-		slices.SortFunc(got.Keys, func(a, b Change) int { return int(a.Fingerprint) - int(b.Fingerprint) })
-		slices.SortFunc(got.Renewals, func(a, b Renewal) int { return int(a.Fingerprint) - int(b.Fingerprint) })
-		if !slices.Equal(got.Keys, want.Keys) || !slices.Equal(got.Renewals, want.Renewals) {
-			t.Fatalf("step %d: %d changes and %d renewals, want %d and %d", step, len(got.Keys), len(got.Renewals), len(want.Keys), len(want.Renewals))
-		}
-
-		// A key with both takes the room of one, in the list and in a warm file that is full.
-		got.Unmark()
-		if listed, _, _ := e.Listed(); listed != keys || got.Len() != int(keys) || e.ListedIn(1) != int64(want.Len()) {
-			t.Fatalf("step %d: %d keys are counted as %d, and are %d without marks", step, keys, listed, got.Len())
+		// A key with both takes the room of one.
+		keys := int64(len(slices.CompactFunc(want, func(a, b changes.Record) bool { return a.Key == b.Key })))
+		if listed, _, _ := e.Listed(); (listed != keys) || (e.ListedIn(1) != keys) {
+			t.Fatalf("step %d: %d keys are counted as %d, and as %d in their slot", step, keys, listed, e.ListedIn(1))
 		}
 		if e.ListBytes() != keys*(ChangeBytes+renewalBytes) {
 			t.Fatalf("step %d: %d keys are booked with %d bytes", step, keys, e.ListBytes())
@@ -173,92 +162,25 @@ func TestRenewalsOfAScript(t *testing.T) {
 
 		log := e.Changes(1, false)
 		events := feed.Read()
-		if log.Len() != 1 || (len(log.Renewals) == 1) != tc.renewal || len(events) != 1 || events[0].Outdates == tc.renewal {
+		if (len(log.Records) != 1) || ((log.Records[0].Kind == changes.Renewed) != tc.renewal) || (len(events) != 1) || (events[0].Outdates == tc.renewal) {
 			t.Errorf("%s: the log is %+v, and replicas hear %+v", name, log, events)
 		}
 	}
 }
 
-func TestFindRenewed(t *testing.T) {
-	e, c := logged(t)
-	deadlines := map[string]int64{"later": c.in(500), "lasting": 0, "expired": c.in(20), "evicted": c.in(500)}
-	for key, deadline := range deadlines {
-		mustSet(t, e, 1, []byte(key), nil, c.in(10))
-		tx := e.LockAny(1)
-		tx.SetDeadline([]byte(key), deadline)
-		if key == "evicted" {
-			tx.Invalidate([]byte(key))
-		}
-		tx.Unlock()
-	}
-	c.add(30)
+func TestStampDividesTheLogWithinOneMillisecond(t *testing.T) {
+	e, _ := logged(t)
+	mustSet(t, e, 1, []byte("earlier"), nil, 0)
 
-	check := func(want map[string]int64) {
-		t.Helper()
-		renewals := e.Changes(1, false).Renewals
-		e.FindRenewed(1, renewals)
-		for key, deadline := range want {
-			if !slices.Contains(renewals, Renewal{Fingerprint([]byte(key)), c.in(-30), deadline}) {
-				t.Errorf("%s: want %d in %+v", key, deadline, renewals)
-			}
-		}
-	}
+	tx := e.LockAny(1)
+	earlier, divide := tx.Changes()
+	tx.Unlock()
+	mustSet(t, e, 1, []byte("later"), nil, 0)
 
-	check(map[string]int64{"later": deadlines["later"], "lasting": NoDeadline, "expired": 0, "evicted": 0})
-
-	e.OpenWindow(1, 10)
-	check(map[string]int64{"later": deadlines["later"], "expired": 0, "evicted": c.now()})
-}
-
-func TestLogOfALargeSlotKeepsTheDeadlinesOfRenewals(t *testing.T) {
-	slowUnderRace(t)
-	e, c := logged(t)
-	renew := func(key string, deadline int64) {
-		mustSet(t, e, 1, []byte(key), nil, c.in(10))
-		tx := e.LockAny(1)
-		tx.SetDeadline([]byte(key), deadline)
-		tx.Unlock()
-	}
-
-	renew("early", c.in(60_000))
-	for i := range LargeSlot {
-		e.Set(1, []byte(strconv.Itoa(i)), nil, 0)
-	}
-	later := c.in(60_000)
-	renew("later", later)
-	renew("lasting", 0)
-	renew("expired", c.in(20))
-
-	// Further keys make the list grow, and a handover takes it out and puts it back.
-	for i := range LargeSlot {
-		e.Set(1, []byte("more"+strconv.Itoa(i)), nil, 0)
-	}
-	e.AddChanges(1, e.Changes(1, true))
-	c.add(2000)
-
-	renewals := e.Changes(1, false).Renewals
-	e.FindRenewed(1, renewals)
-
-	// A walk would have found the true deadline of the first.
-	for key, deadline := range map[string]int64{"early": c.now(), "later": (later + 999) / 1000 * 1000, "lasting": NoDeadline, "expired": 0} {
-		if !slices.Contains(renewals, Renewal{Fingerprint([]byte(key)), c.in(-2000), deadline}) {
-			t.Errorf("%s: want %d in %+v", key, deadline, renewals)
-		}
-	}
-}
-
-func TestDivideLogWithinOneMillisecond(t *testing.T) {
-	e, c := logged(t)
-	e.AddChanges(1, Changes{Keys: []Change{{Fingerprint: Fingerprint([]byte("theirs")), At: c.now()}}})
-	e.OpenWindow(1, 10)
-
-	from := e.DivideLog(1)
-	mustSet(t, e, 1, []byte("ours"), nil, 0)
-
-	for _, k := range e.Changes(1, false).Keys {
-		if ours := k.Fingerprint == Fingerprint([]byte("ours")); (k.At >= from) != ours || k.Written > c.now() {
-			t.Errorf("%+v is on the wrong side of %d", k, from)
-		}
+	all := e.Changes(1, false).Records
+	later := slices.DeleteFunc(all, func(r changes.Record) bool { return r.Stamp <= divide })
+	if (len(earlier.Records) != 1) || (len(later) != 1) || (later[0].Key != uint64(Fingerprint([]byte("later")))) {
+		t.Errorf("%+v are before stamp %d, and %+v after it", earlier.Records, divide, later)
 	}
 }
 
@@ -269,16 +191,16 @@ func TestValueWasLostInAMergeAfterSetAndExpire(t *testing.T) {
 		's': func(tx *Txn) { _ = tx.Set(key, []byte("value"), 0) },
 		'x': func(tx *Txn) { tx.SetDeadline(key, tx.Now()+100) },
 		'p': func(tx *Txn) { tx.SetDeadline(key, tx.Now()-1) },
-		'm': func(tx *Txn) {
-			old, _ := tx.Get(key)
-			_ = tx.Set(key, append(slices.Clone(old.Value), '!'), 0)
-		},
+		'm': func(tx *Txn) { editKey(tx, key) },
 	}
 
 	// Each word is a hold, with the steps set, expire, expire in the past, and modify.
-	for story, blind := range map[string]bool{"s x": true, "sx": true, "s xx": true, "s m x": false, "s mx": false, "s x m": false, "s p": false, "s p x": false} {
-		e, _ := logged(t)
+	for _, story := range []string{"s x", "sx", "s xx", "s m x", "s mx", "s x m", "s p", "s p x"} {
+		e, c := logged(t)
+		want := []changes.Record{recordOf(key, stampAt(c.in(1)), changes.Set)}
+
 		for hold := range strings.FieldsSeq(story) {
+			c.add(1)
 			tx := e.LockAny(1)
 			undo := e.NewUndo(tx, nil)
 			for _, step := range hold {
@@ -291,8 +213,13 @@ func TestValueWasLostInAMergeAfterSetAndExpire(t *testing.T) {
 			tx.Unlock()
 		}
 
-		if log := e.Changes(1, false).Keys; len(log) != 1 || log[0].Blind != blind {
-			t.Errorf("%s: the log is %+v", story, log)
+		// Later steps are a change of their own, and do not make the value any newer.
+		if strings.Contains(story, " ") {
+			want[0].Stamp++
+			want = append(want, recordOf(key, e.stamp(), changes.Changed))
+		}
+		if log := e.Changes(1, false).Records; !slices.Equal(log, want) {
+			t.Errorf("%s: the log is %+v, want %+v", story, log, want)
 		}
 	}
 }

@@ -7,6 +7,10 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 
+	if on {
+		s.setReplica(slot&(Slots-1), st, false)
+	}
+
 	if !on {
 		s.setPromoted(slot&(Slots-1), 0)
 	} else if st.promoted != 0 {
@@ -16,12 +20,3 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 }
 
 func (st *slotState) takesCopies() bool { return st.replica || st.reserve }
-
-// tellReserves is the consumer behind toReserves: a client has removed a key that an import window had yet to bring.
-// No entry goes here then, but a reserve still has one.
-func (s *shard) tellReserves(m *mutation) {
-	routes := s.e.routes.Load()
-	if (routes != nil) && (s.slot(m.slot).win != nil) {
-		s.tellFollowers(routes, &mutation{key: m.key, h: m.h, slot: m.slot, db: m.db, event: EventDelete})
-	}
-}

@@ -188,7 +188,7 @@ func (s *shard) put(w *write) error {
 		}
 		return nil
 	}
-	m.written, m.blind = true, m.typ == TypeString && !m.paged && (!s.txn.held || !s.txn.found) // a new collection may lack members
+	m.written, m.blind = true, m.typ == TypeString && !m.paged && s.holder().isBlind() // a new collection may lack members
 	if old != 0 && m.deadline == 0 && m.typ == TypeString && !m.paged && !s.e.reclasses() && s.replace(r, len(m.key), m.value) {
 		s.sets++
 		m.key = view(r.p, headBytes, len(m.key)) // it may have been a part of the old value

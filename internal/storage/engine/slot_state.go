@@ -50,9 +50,9 @@ type slotState struct {
 
 	// withheld hides the entries that were written before this time, until it is known which of them are out
 	// of date; 0: none. See withhold.go.
-	withheld int64
+	withheld Stamp
 	// doubted is such a time for entries that are served while they fade. An edit does not make them new: doubt.go.
-	doubted int64
+	doubted Stamp
 
 	// win is open while entries are imported. It knows which keys clients have touched, and an import must leave alone.
 	win *window

@@ -148,6 +148,14 @@ func (p *Span) enter(slot uint16) {
 	s.span, s.txn.held, s.txn.author = p, true, t.author
 }
 
+// holder returns the Txn through which a shard is being changed.
+func (s *shard) holder() *Txn {
+	if s.span != nil {
+		return &s.span.txn
+	}
+	return &s.txn
+}
+
 func (p *Span) enterKey(key []byte) {
 	if p.next < len(p.known) && string(p.known[p.next].key) == string(key) {
 		p.enter(p.known[p.next].slot)

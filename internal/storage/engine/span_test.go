@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/changes"
+	"github.com/ringcache/ringcache/internal/storage/keylog"
 )
 
 // firstByte is the slot of a key in these tests.
@@ -207,5 +209,48 @@ func TestKnownKeysKeepTheirSlotsInAnyOrder(t *testing.T) {
 				t.Errorf("%c is %q after the writes %s: %v", name, value, order, err)
 			}
 		}
+	}
+}
+
+func TestWriteAfterAReadInASpanIsNotBlind(t *testing.T) {
+	key := []byte("\x01key")
+	e, _ := logged(t)
+	mustSet(t, e, 1, key, []byte("old"), 0)
+	e.Changes(1, true)
+
+	tx := lockAll(e.NewSpan(firstByte))
+	tx.Peek(key)
+	_ = tx.Set(key, []byte("new"), 0)
+	tx.Unlock()
+
+	if got, want := kindsIn(e, 1), []changes.Kind{changes.Created}; !slices.Equal(got, want) {
+		t.Errorf("the log has the kinds %v, want %v", got, want)
+	}
+}
+
+func TestEditInASpanStaysInDoubt(t *testing.T) {
+	key := []byte("\x01key")
+	e, c := logged(t)
+	mustSet(t, e, 1, key, []byte("old"), 0)
+	e.Changes(1, true)
+
+	c.add(10)
+	e.Doubt(1, e.stamp())
+	f := followAll(e)
+
+	c.add(10)
+	tx := lockAll(e.NewSpan(firstByte))
+	editKey(tx, key)
+	tx.Unlock()
+
+	want := []changes.Record{recordOf(key, 1, changes.Created), recordOf(key, e.stamp(), changes.Changed)}
+	if log := e.Changes(1, false).Records; !slices.Equal(log, want) {
+		t.Errorf("the log has %+v, want a value that is older than any doubt, and its change: %+v", log, want)
+	}
+
+	var heard []keylog.Flags
+	drain(e, f, func(r keylog.Record) { heard = append(heard, r.Flags) })
+	if (len(heard) != 1) || (heard[0]&(keylog.Anew|keylog.Blind) != 0) {
+		t.Errorf("the follower has records with the flags %b, want one that is neither anew nor blind", heard)
 	}
 }

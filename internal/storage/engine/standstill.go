@@ -1,5 +1,7 @@
 package engine
 
+import "github.com/ringcache/ringcache/internal/storage/keylog"
+
 // A process can be stopped between any two instructions, and wake when another node has long served its slots. A
 // write that was under way is then stored late, and must not pass for newer than what clients have done meanwhile.
 // So the change log dates its value by the last moment at which the process was known to run. As a change, which
@@ -14,8 +16,8 @@ const briefPause = 1000
 func (e *Engine) DateWrites(date func(now int64) int64) { e.logs.date = date }
 
 // followsStandstill tells whether a change of slot i of the shard was let in before a standstill. A busy slot need not ask.
-func (l *changeLog) followsStandstill(i int, now int64) bool {
-	return (now-l.unlisted[i] >= briefPause) && (l.e.logs.date != nil) && (l.e.logs.date(now) < now)
+func (l *changeLog) followsStandstill(i int, stamp Stamp, now int64) bool {
+	return (stamp-l.unlisted[i] >= briefPause*keylog.StampsPerMilli) && (l.e.logs.date != nil) && (l.e.logs.date(now) < now)
 }
 
 // AwaitHolds returns when every hold has ended that began before the call.
@@ -30,7 +32,7 @@ func (e *Engine) AwaitHolds() {
 // A miss would count as a change, and remove the entry from a stand-in that has renewed it all along.
 func (s *shard) rewindLateEdit(deadline, now int64) bool {
 	date := s.e.logs.date
-	if !s.txn.edits || (date == nil) {
+	if !s.holder().edits || (date == nil) {
 		return false
 	}
 
@@ -46,17 +48,17 @@ func (s *shard) rewindLateEdit(deadline, now int64) bool {
 	return true
 }
 
-// writtenAt is Change.Written for a value that a client stores now. The shard lock is held.
-func (s *shard) writtenAt(m *mutation, now int64) int64 {
-	written := now
+// begunAt returns the stamp from which a value counts that a client stores anew. stamp and now are the present.
+// The shard lock is held.
+func (s *shard) begunAt(m *mutation, stamp Stamp, now int64) Stamp {
+	begun := stamp
 	if date := s.e.logs.date; date != nil {
 		// An earlier time would hide the new value among the withheld ones, and a lock could be taken twice.
-		written = min(now, max(date(now), s.slot(m.slot).withheld))
+		begun = max(stamp-Stamp(now-date(now))*keylog.StampsPerMilli, s.slot(m.slot).withheld)
 	}
 
-	if m.basis != 0 && (written == now || m.basis < written) {
-		return m.basis
+	if m.basis != 0 {
+		begun = min(begun, m.basis)
 	}
-
-	return written
+	return min(begun, stamp)
 }

@@ -1,18 +1,25 @@
 package engine
 
-import "testing"
+import (
+	"slices"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/changes"
+)
 
 func TestLateWriteCountedAsWrittenAfterTheStandstill(t *testing.T) {
 	key := []byte("key")
 
 	for name, c := range map[string]struct {
 		withheld, doubted int64 // ms before now; 0: not at all
-		want              int64
+		edits             bool
+		want              int64 // the age of the value; 0: it is older than any doubt
 	}{
 		"a plain write": {want: 60_000},
 		"in a slot that has withheld its entries since": {withheld: 59_900, want: 59_900},
-		"an edit of an older entry in doubt":            {doubted: 90_000, want: 90_001},
-		"an edit in a slot that is doubted since":       {doubted: 10, want: 60_000},
+		"an edit of an older entry in doubt":            {doubted: 90_000, edits: true},
+		"an edit in a slot that is doubted since":       {doubted: 10, edits: true},
+		"a write in a slot that is doubted since":       {doubted: 10, want: 60_000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, _ := logged(t)
@@ -21,20 +28,29 @@ func TestLateWriteCountedAsWrittenAfterTheStandstill(t *testing.T) {
 			e.Changes(1, true)
 			e.DateWrites(func(now int64) int64 { return now - 60_000 })
 			if c.withheld != 0 {
-				e.Withhold(1, now-c.withheld)
+				e.Withhold(1, stampAt(now-c.withheld))
 			}
 			if c.doubted != 0 {
-				e.Doubt(1, now-c.doubted)
+				e.Doubt(1, stampAt(now-c.doubted))
 			}
 
 			tx := e.LockAny(1)
-			tx.Edits(true)
+			tx.Edits(c.edits)
 			tx.Peek(key)
 			tx.Set(key, []byte("late"), now+5000)
 			tx.Unlock()
 
-			if log := e.Changes(1, false).Keys; len(log) != 1 || log[0].At != now || now-log[0].Written != c.want {
-				t.Errorf("at %d the log has %+v", now, log)
+			begun := recordOf(key, 1, changes.Created)
+			if c.want != 0 {
+				begun.Stamp += stampAt(now - c.want)
+			}
+			if c.withheld != 0 { // it has found no entry
+				begun.Kind = changes.Set
+			}
+
+			want := []changes.Record{begun, recordOf(key, stampAt(now), changes.Changed)}
+			if log := e.Changes(1, false).Records; !slices.Equal(log, want) {
+				t.Errorf("the log has %+v, want %+v", log, want)
 			}
 			if value, deadline, _ := e.Get(1, key, nil); string(value) != "late" || deadline != now+5000 {
 				t.Errorf("the key has %q until %d", value, deadline)
@@ -54,14 +70,14 @@ func TestWriteThatAStandstillHasDelayedIsListed(t *testing.T) {
 	mustSet(t, e, 1, []byte("late"), nil, 0)
 	mustSet(t, e, 1, []byte("late too"), nil, 0)
 
-	if log := e.Changes(1, false); (len(log.Keys) != 2) || (log.Unlisted > awake+clockLag) {
+	if log := e.Changes(1, false); (e.ListedIn(1) != 2) || (log.Floor > stampAt(awake)) {
 		t.Errorf("after a standstill from %d the log is %+v", awake, log)
 	}
 
 	awake = c.now()
 	mustSet(t, e, 1, []byte("in time again"), nil, 0)
 
-	if log := e.Changes(1, false); (len(log.Keys) != 2) || (log.Unlisted != awake) {
+	if log := e.Changes(1, false); (e.ListedIn(1) != 2) || (log.Floor != stampAt(awake)) {
 		t.Errorf("awake at %d, the log is %+v", awake, log)
 	}
 }
@@ -102,7 +118,7 @@ func TestOnlyALateEditFindsWhatHasExpiredInTheStandstill(t *testing.T) {
 			tx.Unlock()
 
 			log := e.Changes(1, false)
-			renewed := (len(log.Renewals) == 1) && (len(log.Keys) == 0)
+			renewed := slices.Equal(kindsIn(e, 1), []changes.Kind{changes.Renewed})
 			if (found != c.found) || (renewed != c.found) {
 				t.Errorf("found: %t; the log is %+v", found, log)
 			}

@@ -156,6 +156,7 @@ func TestAnEditIsReportedLikeAWholeWrite(t *testing.T) {
 			}
 
 			tx := a.lock()
+			tx.Edits(true) // as for each command that changes a part of a value
 			var x String
 			tx.FindString(&x, key, false)
 			err := write(tx, &x)

@@ -33,7 +33,7 @@ type Txn struct {
 	noTouch   bool     // reads leave recency as it is
 	unaudited bool     // see Unaudited
 	expiring  bool     // see Expiring
-	basis     int64    // when the oldest entry that went into an edit was written; 0: it does not matter
+	basis     Stamp    // when the oldest entry that went into an edit was written; 0: it does not matter
 	author    uint64   // who makes the changes, for the Observer
 	editing   *body    // that has writes without a Commit
 	journal   *journal // a small one that is idle, or nil
@@ -314,7 +314,7 @@ func (t *Txn) liveAs(h uint64, key []byte) (loc, record) {
 			t.noteFound(h, r)
 		}
 		if t.edits && t.st.doubted != 0 {
-			t.noteBasis(key)
+			t.noteBasis(h, key)
 		}
 	} else if t.writing {
 		t.missed(key)

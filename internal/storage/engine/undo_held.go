@@ -20,10 +20,10 @@ type Outlet interface {
 
 // untold is what a saved key's changes have collapsed into.
 type untold struct {
-	basis      int64     // see mutation
+	basis      Stamp     // see mutation
 	to         audience  // of all its mutations
 	event      EventKind // for watchers and followers; 0: none
-	written    bool      // see mutation
+	written    bool      // see mutation.anew
 	blind      bool
 	edited     bool    // in more than its deadline
 	changed    bool    // by more than renewals
@@ -107,11 +107,11 @@ func (u *Undo) holdMutation(m *mutation, to audience) (now audience) {
 	}
 	k.to |= to
 	if to&toLog != 0 {
-		// The log has not heard of an earlier write of this hold, so it dates an edit of that too early.
-		if m.written && (!k.written || m.basis == 0) {
+		if m.anew {
 			k.basis = m.basis
+			k.blind = m.blind
+			k.written = true
 		}
-		k.written, k.blind = k.written || m.written, m.blind || (k.blind && m.redated)
 		k.edited = k.edited || !m.redated
 		k.changed = k.changed || !m.renewal
 	}
@@ -271,7 +271,7 @@ func (u *Undo) present(k *saved) (*shard, loc, record) {
 // deliver tells some of the consumers that a saved key's mutations were kept from.
 func (u *Undo) deliver(k *saved, to audience, event EventKind, deadline int64) {
 	s, _ := u.e.at(k.slot)
-	m := mutation{key: k.key(), h: k.hash, deadline: deadline, slot: k.slot, db: k.db, event: event, written: k.written, blind: k.blind}
+	m := mutation{key: k.key(), h: k.hash, deadline: deadline, slot: k.slot, db: k.db, event: event, anew: k.written, blind: k.blind}
 	m.basis = k.basis
 	m.redated = !k.edited
 	m.renewal = !k.changed
@@ -303,7 +303,7 @@ func (u *Undo) tellChange(k *saved) {
 			u.tellEdit(k, heldEdit{kind: EditWrite, deadline: s.deadline(r)})
 		}
 	}
-	u.deliver(k, toLog|toWindow|toReserves, 0, 0)
+	u.deliver(k, toLog|toWindow|toFollowers, k.event, 0)
 	if k.readBefore {
 		u.outlet.Read(k.key())
 	}
@@ -336,7 +336,7 @@ func (u *Undo) tellEvent(k *saved) {
 		if l != 0 {
 			deadline = s.deadline(r)
 		}
-		u.deliver(k, toWatchers|toFollowers, k.event, deadline)
+		u.deliver(k, toWatchers, k.event, deadline)
 	}
 	if k.readAfter {
 		u.outlet.Read(k.key())

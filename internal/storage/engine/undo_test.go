@@ -91,8 +91,9 @@ func (a listenersAuditor) Edited(e *Edit) {
 func (a *listeners) gather() (entries []string) {
 	drain(a.e, a.follower, func(r keylog.Record) { a.note("follower", r.Name) })
 	for i := range audienceKeys {
-		for _, c := range a.e.Changes(uint16(i), false).Keys {
-			a.note(fmt.Sprint("change log, written: ", c.Written != 0), keyOfListeners(i))
+		// Only the first counts: a renewal adds nothing to a change of the same hold.
+		if kinds := kindsIn(a.e, uint16(i)); kinds != nil {
+			a.note(fmt.Sprint("change log, kind ", kinds[0]), keyOfListeners(i))
 		}
 	}
 	tx := a.lock()

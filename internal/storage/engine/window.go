@@ -38,22 +38,18 @@ type WindowState struct {
 }
 
 // window is the filter of the keys of one slot that were touched (written, deleted, given a TTL,
-// expired or evicted) since it opened: an open addressing set of their hashes. An imported key
+// or evicted) since it opened: an open addressing set of their hashes. An imported key
 // needs no place in it, because it is refused while it is present and touched when it goes.
 type window struct {
-	gen     uint64 // tells windows apart; never 0
-	max     int
-	n       int
-	sets    []uint64 // power of two, 0 = free
-	barred  []DB     // flushed since it opened
-	purged  []Purge  // since it opened
-	replace bool     // see ReplaceInWindow
+	gen    uint64 // tells windows apart; never 0
+	max    int
+	n      int
+	sets   []uint64 // power of two, 0 = free
+	barred []DB     // flushed since it opened
+	purged []Purge  // since it opened
 
-	listsFrom int64                         // see DivideLog
-	mayCome   func(fingerprint uint32) bool // see NarrowWindow; nil: any key may
+	mayCome func(fingerprint uint32) bool // see NarrowWindow; nil: any key may
 
-	opened  int64   // when the earliest window was
-	earlier *window // what was touched before RenewWindow
 }
 
 const minWindowSet = 8
@@ -79,26 +75,6 @@ func (w *window) has(h uint64) bool {
 // refuses reports whether a key may not come in any more.
 func (w *window) refuses(db DB, h uint64, key []byte) bool {
 	return w.has(h) || slices.Contains(w.barred, db) || purged(w.purged, db, key)
-}
-
-// of returns the window of that number, which is w or an earlier one; nil if it is neither. 0 stands for w.
-func (w *window) of(gen uint64) *window {
-	for w != nil && gen != 0 && w.gen != gen {
-		w = w.earlier
-	}
-
-	return w
-}
-
-// refusesSince is refuses for an import that began with an earlier window.
-func (w *window) refusesSince(first *window, m *mutation) bool {
-	for ; w != first.earlier; w = w.earlier {
-		if w.refuses(m.db, m.h, m.key) {
-			return true
-		}
-	}
-
-	return false
 }
 
 // bar refuses all keys of a database.
@@ -170,9 +146,7 @@ func (s *shard) closeWindow(i int) {
 	st := &s.slots[i]
 	st.winFull = false
 	if st.win != nil {
-		for w := st.win; w != nil; w = w.earlier {
-			s.e.windows.Add(-8 * int64(len(w.sets)))
-		}
+		s.e.windows.Add(-8 * int64(len(st.win.sets)))
 		st.win = nil
 		s.windows--
 		s.mark(i, cellWindow, false)
@@ -190,7 +164,7 @@ func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
 	s.closeWindow(i)
 	if !e.closed.Load() {
 		gen = e.windowGen.Add(1)
-		st.win = &window{gen: gen, opened: e.now(), max: min(max(maxKeys, 1), MaxWindowKeys)}
+		st.win = &window{gen: gen, max: min(max(maxKeys, 1), MaxWindowKeys)}
 		s.windows++
 		s.mark(i, cellWindow, true)
 	}
@@ -198,39 +172,7 @@ func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
 	return gen
 }
 
-// RenewWindow returns the number for a further import into the open window of a slot; 0 if none is open.
-//
-// That import is not refused the keys that were touched so far: its source may have written them since, and the merge
-// has compared it with the change log. The imports that were open before still are. This needs a log that lists all
-// those changes, and a slot that is not served: else a change could fall between the merge and this call.
-//
-// A source that has continued the slot from here has had those changes, and needs no log.
-func (e *Engine) RenewWindow(slot uint16, continued bool) (gen uint64) {
-	s, st := e.hold(slot)
-	defer s.unlock()
-
-	old := st.win
-	if old == nil {
-		return 0
-	}
-	old.mayCome = nil
-
-	i := e.place(slot)
-	listed := s.log.unlisted != nil && s.log.unlisted[i] < old.opened
-
-	// Where arrivals replace entries, only the filter protects the new ones.
-	if (continued || (old.n > 0 && listed)) && !old.replace && !s.served(i) {
-		st.win = &window{gen: e.windowGen.Add(1), opened: old.opened, max: old.max, listsFrom: old.listsFrom, earlier: old}
-
-		// A flush reaches the nodes one after the other, so the source may not have had it yet.
-		st.win.barred = slices.Clone(old.barred)
-		st.win.purged = slices.Clone(old.purged)
-	}
-
-	return st.win.gen
-}
-
-// NarrowWindow says which keys the window of that number may still bring. Others are Untouched no more, until RenewWindow.
+// NarrowWindow says which keys the window of that number may still bring. Others are Untouched no more.
 // mayCome is called under the shard lock.
 func (e *Engine) NarrowWindow(slot uint16, gen uint64, mayCome func(fingerprint uint32) bool) {
 	s, st := e.hold(slot)
@@ -244,29 +186,6 @@ func (e *Engine) NarrowWindow(slot uint16, gen uint64, mayCome func(fingerprint 
 // mayBring tells whether a key is worth waiting for.
 func (w *window) mayBring(db DB, h uint64, key []byte) bool {
 	return !w.refuses(db, h, key) && ((w.mayCome == nil) || w.mayCome(fingerprintOf(db, key)))
-}
-
-// ReplaceInWindow lets what the open window of slot brings replace entries from before it.
-func (e *Engine) ReplaceInWindow(slot uint16) {
-	s, st := e.hold(slot)
-	if st.win != nil {
-		st.win.replace = true
-	}
-	s.unlock()
-}
-
-// DivideLog returns a time that divides the listed keys of a slot with an open window: those that clients change
-// from now on get that time or a later one. The previous owner's last changes may be of this very millisecond.
-func (e *Engine) DivideLog(slot uint16) int64 {
-	s, st := e.hold(slot)
-	defer s.unlock()
-
-	next := e.now() + 1
-	if st.win != nil {
-		st.win.listsFrom = next
-	}
-
-	return next
 }
 
 // CloseWindow ends the import window of slot, if one is open.

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Each way of touching a key keeps a late pull out.
+// Each way of touching a key keeps a late pull out. Expiry is none: the source may have renewed the entry.
 func TestTouchedKeysAreNeverAdded(t *testing.T) {
 	slowUnderRace(t)
 	for _, tc := range []struct {
@@ -29,18 +29,23 @@ func TestTouchedKeysAreNeverAdded(t *testing.T) {
 			e.OpenWindow(1, 100)
 			c.add(6)
 			e.Get(1, k, nil)
+		}, Added},
+		{"expiry of what a client has written since", func(e *Engine, c *clock, k []byte) {
+			e.Set(1, k, nil, c.in(5))
+			c.add(6)
+			e.Sweep()
 		}, Touched},
 		{"expiry that the pull meets", func(e *Engine, c *clock, k []byte) {
 			e.Set(1, k, nil, c.in(5))
 			e.OpenWindow(1, 100)
 			c.add(6)
-		}, Touched},
+		}, Added},
 		{"expiry by sweep", func(e *Engine, c *clock, k []byte) {
 			e.Set(1, k, nil, c.in(5))
 			e.OpenWindow(1, 100)
 			c.add(6)
 			e.Sweep()
-		}, Touched},
+		}, Added},
 		{"eviction", func(e *Engine, _ *clock, k []byte) {
 			e.Set(1, k, nil, 0)
 			e.OpenWindow(1, 100)
@@ -60,7 +65,7 @@ func TestTouchedKeysAreNeverAdded(t *testing.T) {
 			e.SetMaxBytes(1)
 			e.SetMaxBytes(0)
 		}, Touched},
-		{"a pull that came expired", func(e *Engine, c *clock, k []byte) { e.AddToWindow(1, 0, Arrival{Key: k, Deadline: c.in(-1)}) }, Touched},
+		{"a pull that came expired", func(e *Engine, c *clock, k []byte) { e.AddToWindow(1, 0, Arrival{Key: k, Deadline: c.in(-1)}) }, Added},
 		{"mark", func(e *Engine, _ *clock, k []byte) {
 			tx := e.LockAny(1)
 			tx.MarkTouched(k)
@@ -210,46 +215,39 @@ func TestLargeSlotLostKeysInMove(t *testing.T) {
 	}
 }
 
-func TestLaterImportWasRefusedKeysThatItsSourceHadWritten(t *testing.T) {
-	now := int64(1000)
-	e, err := New(Options{Now: func() int64 { return now }, NoBackground: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer e.Close()
+func TestRenewedArrivalReplacesOnlyAnEntryWithAnEarlierDeadline(t *testing.T) {
+	key := []byte("key")
 
-	e.TrackChanges()
-	now++
-	e.SetServing(1, true)
-	first := e.OpenWindow(1, 100)
-	e.Delete(1, []byte("before"))
-	if e.RenewWindow(1, false) != first {
-		t.Error("the window of a served slot was renewed")
-	}
-
-	e.SetServing(1, false)
-	second := e.RenewWindow(1, false)
-	e.SetServing(1, true)
-	e.Delete(1, []byte("after"))
-
-	for _, tc := range []struct {
-		key  string
-		gen  uint64
-		want AddResult
+	for name, tc := range map[string]struct {
+		here, there int64 // deadlines; 0: none
+		plain       bool
+		touched     bool
+		want        AddResult
 	}{
-		{"before", first, Touched},
-		{"after", first, Touched},
-		{"after", second, Touched},
-		{"before", second, Added},
-		{"other", first, Added},
+		"a later deadline":        {here: 2e6, there: 3e6, want: Added},
+		"none any more":           {here: 2e6, want: Added},
+		"the same deadline":       {here: 2e6, there: 2e6, want: Touched},
+		"an earlier deadline":     {here: 3e6, there: 2e6, want: Touched},
+		"the entry has none":      {there: 3e6, want: Touched},
+		"neither has one":         {want: Touched},
+		"it is not renewed":       {here: 2e6, there: 3e6, plain: true, want: Touched},
+		"a client has changed it": {here: 2e6, there: 3e6, touched: true, want: Touched},
 	} {
-		if got, _ := e.AddToWindow(1, tc.gen, Arrival{Key: []byte(tc.key)}); got != tc.want {
-			t.Errorf("%q from import %d: %v, want %v", tc.key, tc.gen, got, tc.want)
+		e, _ := newTest(t, Options{})
+		mustSet(t, e, 1, key, nil, tc.here)
+		gen := e.OpenWindow(1, 10)
+		if tc.touched {
+			mustSet(t, e, 1, key, nil, tc.here)
 		}
-	}
 
-	e.CloseWindow(1)
-	if left := e.Stats().WindowBytes; left != 0 {
-		t.Errorf("closed windows take %d bytes", left)
+		got, err := e.AddToWindow(1, gen, Arrival{Key: key, Deadline: tc.there, Renewed: !tc.plain})
+
+		want := tc.here
+		if tc.want == Added {
+			want = tc.there
+		}
+		if _, deadline, _ := e.Get(1, key, nil); (got != tc.want) || (err != nil) || (deadline != want) {
+			t.Errorf("%s: got %v (%v) and the deadline %d, want %v and %d", name, got, err, deadline, tc.want, want)
+		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 // that they can be served again or handed to the slot's next owner. The change log tells them
 // from the later ones, and lists every change in such a slot. If it has no room, they go.
 
-// Withhold sets the time before which the entries of a slot are withheld; 0: none are.
-func (e *Engine) Withhold(slot uint16, since int64) {
+// Withhold sets the stamp before which the entries of a slot are withheld; 0: none are.
+func (e *Engine) Withhold(slot uint16, since Stamp) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 	s.setWithheld(st, since)
@@ -21,7 +21,7 @@ func (e *Engine) Withhold(slot uint16, since int64) {
 	}
 }
 
-func (s *shard) setWithheld(st *slotState, since int64) {
+func (s *shard) setWithheld(st *slotState, since Stamp) {
 	switch {
 	case st.withheld == 0 && since != 0:
 		s.withholding.Add(1)
@@ -52,7 +52,7 @@ func (s *shard) isWithheld(slot uint16, db DB, key []byte) bool {
 		return false
 	}
 
-	return s.log.lastChange(i, fingerprintOf(db, key), s.e.now()).Written < since
+	return s.log.lastChange(i, fingerprintOf(db, key)).begun() < since
 }
 
 // clearWithheld removes the entry of a key if it is withheld, so that a change finds none.
@@ -82,24 +82,19 @@ func (t *Txn) MissesUnchanged(key []byte, since int64) bool {
 		return t.s.withholds(t.slot, t.db, key)
 	}
 
-	return !t.s.changedSince(t.slot, t.db, key, since)
+	return !t.s.changedSince(t.slot, t.db, key, t.s.e.stamps.EarliestOf(since))
 }
 
 // changedSince tells whether the log has a change of a key, or a flush or a purge that covers it.
-func (s *shard) changedSince(slot uint16, db DB, key []byte, since int64) bool {
+func (s *shard) changedSince(slot uint16, db DB, key []byte, since Stamp) bool {
 	if s.log.unlisted == nil {
 		return false
 	}
 
 	i := s.e.place(slot)
-	bulk := Changes{Flushed: s.log.flushed[i]}
-	if s.log.dbs != nil {
-		bulk.FlushedDBs = s.log.dbs[i]
-	}
 	purged := func(p Purge) bool { return p.At >= since && p.Covers(db, key) }
 
-	return s.log.lastChange(i, fingerprintOf(db, key), s.e.now()).At >= since || bulk.FlushOf(db) >= since ||
-		slices.ContainsFunc(s.log.purgesOf(i), purged)
+	return (s.log.lastChange(i, fingerprintOf(db, key)).at >= since) || (s.log.flushed[i] >= since) || slices.ContainsFunc(s.log.purgesOf(i), purged)
 }
 
 // DropWithheld removes the entries that a slot withholds.

@@ -25,7 +25,7 @@ func withholding(t *testing.T) *Engine {
 		}
 	}
 	now++
-	e.Withhold(0, now)
+	e.Withhold(0, stampAt(now))
 	return e
 }
 

@@ -71,9 +71,9 @@ func TestWhatWouldRemoveALiveValueRemovesAnExpiredOne(t *testing.T) {
 		"drop":     func() { e.DropSlot(slot) },
 		"drop db":  func() { e.DropDB(slot, 0) },
 		"merge":    func() { e.RemoveIf(slot, 0, func(engine.DB, []byte, uint32) bool { return true }) },
-		"fade":     func() { e.RemoveOlder(slot, 0, b.now, 0, 1) },
-		"doubt":    func() { e.Doubt(slot, b.now) },
-		"withhold": func() { e.Withhold(slot, b.now) },
+		"fade":     func() { e.RemoveOlder(slot, 0, e.Stamps().Now(b.now), 0, 1) },
+		"doubt":    func() { e.Doubt(slot, e.Stamps().Now(b.now)) },
+		"withhold": func() { e.Withhold(slot, e.Stamps().Now(b.now)) },
 		"loss":     func() { e.SetServing(slot, false) },
 	} {
 		for _, noticed := range []bool{false, true} {

@@ -49,6 +49,9 @@ type Follower struct {
 	// OnLeftOut is called under the shard's lock.
 	OnLeftOut func(LeftOut)
 
+	// HasOthers says that the follower may have keys which the owner lacks. It then needs the changes that find no key too.
+	HasOthers atomic.Bool
+
 	clock *Clock
 	logs  []atomic.Pointer[Log] // by shard; in a large cluster most stay nil
 
@@ -196,6 +199,7 @@ func (f *Follower) Cut(shard int) Stamp {
 
 	l := f.logs[shard].Load()
 	l.cut = l.next
+	l.cutAt = l.taken
 	if l.Waiting() > 0 {
 		l.oldest.Store(int64(l.Peek(0).First))
 		return l.Peek(0).First - 1
@@ -246,6 +250,10 @@ func (f *Follower) Holding() iter.Seq[int] {
 // Unconfirmed yields those records of a shard, and for each whether it was taken.
 func (f *Follower) Unconfirmed(shard int) iter.Seq2[Record, bool] {
 	return func(yield func(Record, bool) bool) {
+		if f.logs[shard].Load() == nil {
+			return
+		}
+
 		l := f.Open(shard)
 		for number := l.confirmed; number < l.end(); number++ {
 			if !yield(l.at(number), number < l.next) {
@@ -253,6 +261,14 @@ func (f *Follower) Unconfirmed(shard int) iter.Seq2[Record, bool] {
 			}
 		}
 	}
+}
+
+// Floor returns the stamp above which Unconfirmed has every record of a shard.
+func (f *Follower) Floor(shard int) Stamp {
+	if f.logs[shard].Load() == nil {
+		return 0
+	}
+	return f.Open(shard).floor
 }
 
 // Shrink gives back the memory of a shard that was not needed since the last call.

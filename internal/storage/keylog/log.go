@@ -38,6 +38,9 @@ type Log struct {
 	flushed uint64 // the number behind the latest flush
 
 	newest  Stamp // of any record so far
+	floor   Stamp // of the records that the follower has confirmed
+	taken   Stamp // of those before next
+	cutAt   Stamp // of those before cut
 	weight  int   // of the waiting records
 	counted int   // how much of that is in Follower.weight
 	longest int   // records since shrink
@@ -62,6 +65,7 @@ func (l *Log) Peek(i int) Record { return l.at(l.next + uint64(i)) }
 func (l *Log) Take() Record {
 	r := l.at(l.next)
 	l.next++
+	l.taken = max(l.taken, r.Last)
 	l.weight -= weightOf(r.Name)
 
 	return r
@@ -177,6 +181,7 @@ func (l *Log) confirm(confirmations uint64) {
 	}
 	l.confirmations = confirmations
 	l.confirmed = l.cut
+	l.floor = l.cutAt
 
 	// Moving the rest to the front pays only when that frees a good part.
 	done := int(l.confirmed - l.first)

@@ -1,9 +1,12 @@
 package keylog
 
-import "github.com/ringcache/ringcache/internal/protocol/dbkey"
+import (
+	"github.com/ringcache/ringcache/internal/protocol/changes"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+)
 
 // Flags say what has happened to a key.
-type Flags uint8
+type Flags uint16
 
 const (
 	// Outdates says that a copy which lacks the change has an old value, or lives too long. A renewal, an expiry
@@ -21,13 +24,45 @@ const (
 	Echo
 	// Class says that the key has a class. It is set only while the Follower is Crowded.
 	Class
+
+	// ByClient says that the change log has this change too. Unless it Outdates, it is a renewal.
+	ByClient
+
+	// Anew says that the value owes nothing to an earlier one, and Blind that the client has not even looked for one.
+	Anew
+	Blind
+
+	// Purge is set beside Flush if only the keys of a prefix have gone. The name is a changes.Scope.
+	Purge
 )
 
 // with returns the flags of one record for two changes.
 func (f Flags) with(later Flags) Flags {
 	const ofBoth = Redated | Fetched | Echo
 
-	return (f & (Created | Outdates)) | (later & Outdates) | (f & later & ofBoth)
+	const ofEither = Outdates | ByClient | Anew
+
+	blind := f & Blind
+	if later&Anew != 0 {
+		blind = later & Blind
+	}
+	return (f & Created) | ((f | later) & ofEither) | (f & later & ofBoth) | blind
+}
+
+// lateBy is for how long a record may have waited and still date its value by its last change.
+const lateBy = changes.ClearlyLater / 4
+
+// Kind returns what a record that is ByClient says of its key.
+func (r Record) Kind() changes.Kind {
+	switch {
+	case r.Flags&Outdates == 0:
+		return changes.Renewed
+	case (r.Flags&Anew == 0) || (r.Last-r.First > lateBy):
+		return changes.Changed
+	case r.Flags&Blind == 0:
+		return changes.Created
+	}
+	return changes.Set
 }
 
 // Change is what a writer tells of one key.

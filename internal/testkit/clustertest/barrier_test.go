@@ -206,7 +206,9 @@ func TestSplitAndHeal(t *testing.T) {
 		s.Net.Block("a", "b", true)
 		ida, idb := s.ID("a"), s.ID("b")
 		s.Rumours.Bury(idb, ida) // only b notices
-		pass(time.Second)
+
+		// Of two writes within two seconds, neither is clearly the later one, and the key is a miss.
+		pass(3 * time.Second)
 		wantText(t, s.Do("b", "SET", keyOf(slot), "new"), "OK")
 		wantText(t, s.Do("a", "GET", keyOf(slot)), "old")
 		s.Net.Block("a", "b", false)

@@ -24,7 +24,7 @@ type faultyAskConn struct {
 }
 
 func (c faultyAskConn) Write(b []byte) (int, error) {
-	if bytes.Contains(b, []byte("PULL")) && !bytes.Contains(b, []byte("PREPARE")) && !c.sent.Swap(true) {
+	if bytes.Contains(b, []byte("GAINED")) && !bytes.Contains(b, []byte("PREPARE")) && !c.sent.Swap(true) {
 		<-time.After(c.delay)
 	}
 

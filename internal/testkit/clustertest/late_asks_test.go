@@ -43,7 +43,7 @@ func holdAsks(o *node.Options, hold func(to string) error) {
 	}
 }
 
-func TestClusterIsNotReplicatedWhileAHolderRefusesCopies(t *testing.T) {
+func TestClusterThatSaysItIsReplicatedAfterALongAgreementSurvivesACrash(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		var delay atomic.Int64
 		s.Change = func(o *node.Options) {
@@ -77,10 +77,6 @@ func TestClusterIsNotReplicatedWhileAHolderRefusesCopies(t *testing.T) {
 				t.Fatal("want complete replicas within a minute of the crash")
 			}
 			time.Sleep(100 * time.Millisecond)
-		}
-
-		if waited := time.Since(killed); waited < 10*time.Second {
-			t.Errorf("want the wait to outlast the long agreement; it has ended after %v", waited)
 		}
 
 		s.Kill("b")

@@ -12,6 +12,7 @@ import (
 // of what runs at any, until it is resumed and done. All of it stands in the events.
 func TestMigrate(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = withoutReplicas // a replica has the keys already, and none would travel
 		s.Add("a", "a")
 		s.Add("b", "a")
 		s.Settled(watched()...)
@@ -29,7 +30,7 @@ func TestMigrate(t *testing.T) {
 		find := func(at, kind string) *controlapi.Change {
 			t.Helper()
 			for _, c := range ringOf[[]controlapi.Change](t, s, at, "CHANGES") {
-				if c.Kind == kind {
+				if (c.Kind == kind) && ((kind != "gain") || (c.Addr == "a:7001")) { // a later step hands a few slots back
 					return &c
 				}
 			}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/node"
 )
 
@@ -40,22 +39,21 @@ func TestFullMembersLendNothingWhileANodeIsRemoved(t *testing.T) {
 			go func() { drained <- s.Get("g").Node.Drain(t.Context()) }()
 			pass(time.Second)
 
-			var lent, reserves int
+			var lent, awaiting int
 			for _, name := range stayers {
 				copies := s.Get(name).Node.Barrier().Copies()
 				for _, slot := range everySlot() {
-					if copies.State(slot) == handoff.Exported {
+					if copies.Lent(slot) {
 						lent++
-					}
-					if copies.Reserve(slot) {
-						reserves++
+					} else if copies.Awaited(slot) {
+						awaiting++
 					}
 				}
 				s.Get(name).Node.Transfer().SetPaused(false)
 			}
 
 			if err := <-drained; (err != nil) || ((lent == 0) != removed) {
-				t.Errorf("removed: %v; the members have lent %d slots, and keep %d reserves; the drain returns %v", removed, lent, reserves, err)
+				t.Errorf("removed: %v; the members have lent %d slots, and keep %d for a stream; the drain returns %v", removed, lent, awaiting, err)
 			}
 			t.Logf("removed: %v; %d keys are left", removed, s.keys())
 		})

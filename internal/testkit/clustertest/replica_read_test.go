@@ -159,10 +159,12 @@ func TestSecondCopiesReportNoKeyAsAbsentInATakeover(t *testing.T) {
 		s.Kill("b")
 		owner, _ := s.Get("c").Node.Barrier().Copies().Of(slot)
 		s.Get("c").Node.Barrier().With(func(barrier *handoff.Barrier) {
-			if why := barrier.AcceptCopies(owner, slot, true); why != "" {
-				t.Error(why)
-			}
+			barrier.RankCopies(owner, slot, true)
+			barrier.Settle(owner, slot, func(uint32) bool { return false })
 		})
+		if c := s.Get("c"); !c.Node.Barrier().Copies().Second(slot) || (c.Node.Engine().SlotStats(slot).Keys != 0) {
+			t.Fatal("c has no empty second copy")
+		}
 
 		s.Rumours.Bury(s.ID("c"), s.ID("b")) // a has not heard of it, so the slot stays closed
 		pass(100 * time.Millisecond)

@@ -264,7 +264,7 @@ func TestWarmFileOfFormat1(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		note, _, cut := strings.Cut(string(e.Attachment().Note), `,"Report":`)
+		note, _, cut := strings.Cut(string(e.Attachment().Note), `,"Copies":`)
 		if _, err := e.CloseWith(engine.CloseOptions{Note: []byte(note + "}"), Served: func(uint16) bool { return true }}); err != nil || !cut {
 			t.Fatal(err, note)
 		}

@@ -13,7 +13,7 @@ import (
 const (
 	// copiedWithin is how long a change may take to reach the copies of a site at rest.
 	copiedWithin = time.Second
-	// refusedFor is how long a holder may refuse copies after a long agreement, although the asker has died.
+	// refusedFor is how long holders may take to begin their copies, for example while their Views differ.
 	refusedFor = 11 * time.Second
 	// copiesStay is how long copies that replace a crashed owner are kept at least, under fade.
 	copiesStay = 4*time.Minute + 50*time.Second

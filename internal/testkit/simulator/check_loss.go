@@ -63,7 +63,6 @@ func (s *site) mayWithhold() bool { return time.Since(s.unverified) < withheldFo
 
 // noteClose looks at what a process takes with it. w.mu is held.
 func (w *world) noteClose(p *process) {
-	w.countRules(p)
 	w.countCompressed(p)
 	w.checkBounds(p)
 	s := p.machine.site

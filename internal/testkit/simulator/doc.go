@@ -6,7 +6,7 @@
 // the checks.
 //
 // The checker knows what an observer could: the acts, the replies, each node's list of members,
-// which slots it serves and which keys are in its memory. It knows nothing of branches, change
+// which slots it serves and which keys are in its memory. It knows nothing of histories, change
 // logs or import windows, so it cannot share a mistake with the rules that it checks.
 //
 // It is for tests only. A run has one lock, world.mu, which is never held while time passes.

@@ -36,7 +36,7 @@ func TestEveryExcuseRestsOnTheManual(t *testing.T) {
 func TestNoExcuseAsksTheProduct(t *testing.T) {
 	// Who may call what. These functions wait, count, report or stand in for a timer, and excuse nothing.
 	callers := map[string][]string{
-		"Barrier":    {"hasSettled", "describe", "fades", "countRules", "checkStates", "awaitExport", "compareCopies"},
+		"Barrier":    {"hasSettled", "describe", "fades", "checkStates", "awaitExport", "compareCopies"},
 		"fades":      {"checkStatus", "finish"},
 		"Introspect": {"checkBounds", "checkCold", "awaitsReplicas"},
 		"Engine":     {"peek", "countCompressed", "sweep", "compareCopies"},

@@ -29,7 +29,7 @@ type mutant struct {
 
 // TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
 func TestMutants(t *testing.T) {
-	for _, m := range slices.Concat(mutants, moveMutants, handoverMutants) {
+	for _, m := range slices.Concat(mutants, moveMutants, handoverMutants, copyMutants) {
 		t.Run(m.name, func(t *testing.T) {
 			overlay := m.plant(t)
 			if m.test != "" {

@@ -72,7 +72,7 @@ func compareCopies(owner, holder *process, keys []*key) (wrong string) {
 	sharding := owner.node.Engine().Sharding
 	for _, k := range keys {
 		slot := sharding.SlotString(k.name)
-		follows := held.Has(slot) && unseen.Named.Has(slot) && (copies.State(slot) == handoff.Replica) && owner.node.Serving(slot)
+		follows := held.Has(slot) && unseen.Named.Has(slot) && !copies.Doubtful(slot) && !copies.Inherited(slot) && owner.node.Serving(slot)
 		if !follows || unseen.Keys[dbkey.NameString(dbkey.DB(k.db), k.name)] {
 			continue
 		}

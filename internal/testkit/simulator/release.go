@@ -3,7 +3,6 @@ package simulator
 import (
 	"cmp"
 
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/testkit/smallcodec"
@@ -43,12 +42,5 @@ func (w *world) countCompressed(p *process) {
 	w.result.Counts[compressedEntries] += smallcodec.Entries(p.node.Engine())
 	if damaged := p.node.Engine().CompressStats().Damaged; damaged > 0 {
 		w.report("lost", "%s could not decode %d entries", p, damaged)
-	}
-}
-
-// countRules adds how often a process has reached each rule of the merge. w.mu is held.
-func (w *world) countRules(p *process) {
-	for rule, n := range p.node.Barrier().Counts().Rules {
-		w.result.Counts["rule: "+reconcile.RuleNames[rule]] += n
 	}
 }

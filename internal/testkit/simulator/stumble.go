@@ -27,7 +27,7 @@ const (
 	stumbledImports = "faults in an import"
 
 	// With upsetStreams, the victim's copies lag by streamsLag throughout the move. A giver then fails before its backups
-	// have heard that it has sent all changes, and a taker before it has claimed its reserves.
+	// have heard that it has sent all changes, and a taker before its givers follow it.
 	upsetStreams = "streams"
 	streamsLag   = 900 * time.Millisecond
 )
@@ -152,7 +152,7 @@ func (x *stumbling) beginMove() {
 		giver = x.others[0]
 	}
 
-	// Lost agreements keep a join from its next step. A minute of that, which ends the reserves, is a fault of its own,
+	// Lost agreements keep a join from its next step. A minute of that, which ends the copies that wait for a stream, is a fault of its own,
 	// so only scripts ask for all agreements from the start.
 	once := x.options["upset"] == "agreement"
 	upset := once || (x.options["upset"] == "agreements")
@@ -347,7 +347,7 @@ func (d *author) drawStumbles() {
 		alone += " drain-timeout=8s"
 	}
 
-	// Only a node that leaves for good keeps a reserve for a taker that fails, so both kinds of drain are drawn.
+	// Only a node that leaves for good stays until its takers have copies, so both kinds of drain are drawn.
 	if (in == inDrain) && (victim != mover) && (after.Microseconds()%2 == 0) {
 		in = inRemoval
 	}

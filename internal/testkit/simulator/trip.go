@@ -79,7 +79,7 @@ func (w *world) failAtAgreement(giver *process, a Act) bool {
 // Write loses each agreement that exports entries, if the process is to. The asker waits until the fault has come.
 func (c clockedConn) Write(b []byte) (int, error) {
 	c.p.delayImport(b)
-	if c.p.losesAgreement.Load() && bytes.Contains(b, []byte(" CEDED ")) {
+	if c.p.losesAgreement.Load() && bytes.Contains(b, []byte(" EXPORTS ")) {
 		c.p.lostAgreement.Store(true)
 		pass(2 * lastWordWithin)
 

@@ -1,5 +1,0 @@
-//go:build !invariant
-
-package handoff
-
-const invariants = false
