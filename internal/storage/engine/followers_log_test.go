@@ -146,7 +146,11 @@ func TestListUnconfirmedLowersTheFloorAndNamesWhatIsAboveIt(t *testing.T) {
 	slots.Add(1)
 	e.ListUnconfirmed(f, &slots, since)
 
-	want.Records = sortRecords([]changes.Record{recordOf([]byte("set"), now, changes.Changed), recordOf([]byte("renewed"), now, changes.Renewed)})
+	want.Records = sortRecords([]changes.Record{
+		recordOf([]byte("set"), now, changes.Changed),
+		recordOf([]byte("renewed"), now, changes.Renewed),
+		recordOf([]byte("confirmed"), now, changes.Changed), // a delete may have followed, and found nothing
+	})
 	want.Removals = []changes.Removal{Purge{Prefix{Text: "page:"}, now}.Removal()}
 	got := e.Changes(1, false)
 	sortRecords(got.Records)

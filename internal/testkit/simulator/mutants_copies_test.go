@@ -37,8 +37,8 @@ var copyMutants = []mutant{
 	{
 		name:  "what an earlier owner has left makes the slot fade",
 		file:  "reconcile/merge.go",
-		right: "d.Cause == changes.Vanished",
-		wrong: "false",
+		right: "if d.Cause == changes.Vanished {",
+		wrong: "if false {",
 		pkg:   "reconcile",
 		test:  "TestWhatIsLeftOfAVanishedOwner",
 	},
