@@ -45,6 +45,8 @@ func TestRestartOfFirstNodeEmptiedTheCluster(t *testing.T) {
 		deleted, written := keyOf(placedAt(t, s, "b")), keyOf(placedAt(t, s, "c"))
 		s.Do("b", "SET", deleted, "old")
 		s.Do("c", "SET", written, "old")
+		pass(3 * time.Second) // of two writes within two seconds, neither is clearly the later one
+
 		leave := func(name string) {
 			if err := s.Get(name).Node.Drain(t.Context()); err != nil {
 				t.Fatal(err)
