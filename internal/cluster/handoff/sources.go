@@ -28,7 +28,7 @@ func (b *Barrier) importsOf(copies []reported, judges []*changes.Judge) (imports
 	var sources []Import
 	for _, in := range imports {
 		in.Own = own
-		in.Prevails = (own != nil) && copies[0].History.YieldsTo(in.Copy.History)
+		in.Prevails = (own != nil) && (copies[0].History.YieldsTo(in.Copy.History) || copies[0].History.IsOutrunBy(in.Copy.History))
 		i := slices.IndexFunc(sources, func(source Import) bool { return isBackupOf(&in.Copy, &source.Copy) })
 		if i < 0 {
 			in.Renews = in.Renews || slices.ContainsFunc(sources, func(earlier Import) bool { return earlier.Judge.RenewsAny() })

@@ -32,6 +32,12 @@ func Unite(owner Writer, now Stamp, copies ...*History) *History {
 	return united
 }
 
+// IsOutrunBy tells whether h is behind a floor of other, which is behind none of h. If the entries of h are spared
+// all the same, those of other must replace them.
+func (h *History) IsOutrunBy(other *History) bool {
+	return h.isBehindFloor(other, h.Born) && !other.isBehindFloor(h, other.Born)
+}
+
 func isFloor(s sweep) bool { return s.kind == floor }
 
 // isBehindFloor tells whether h lacks changes that other can no longer name. Those from clearly before born do not count.

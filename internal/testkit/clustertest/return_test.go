@@ -53,6 +53,8 @@ func TestReturn(t *testing.T) {
 				if tc.replicas > 0 {
 					copied(t, s, tc.replicas, "a", "b", "c")
 				}
+				pass(3 * time.Second) // a verdict takes that long, so the writes of the stand-ins are clearly later
+
 				s.Rumours.Deaf(s.ID("c"), true)
 				for _, at := range []string{"a", "b"} {
 					s.Rumours.Bury(s.ID(at), s.ID("c"))

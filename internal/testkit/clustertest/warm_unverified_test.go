@@ -29,6 +29,8 @@ func TestUnverifiedFilesConfirmedEachOtherAndNeverFaded(t *testing.T) {
 				fill(t, s, s.Nodes...)
 				key := keyOf(placedAt(t, s, "a"))
 				wantText(t, s.Do("a", "SET", key, "old"), "OK")
+				pass(time.Second) // a witness must have started clearly before the stop
+
 				for _, name := range names {
 					if name == "c" {
 						s.Do("c", "DEL", key)
