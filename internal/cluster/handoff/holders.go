@@ -26,20 +26,6 @@ type holders struct {
 	// presumed says that the owners of the targets have been taken to hold their slots.
 	presumed bool
 	suspects bool // this node suspects a member, so that its targets may be out of date
-	// cleared is when it last ceased to.
-	cleared time.Time
-}
-
-func (h *holders) suspect(on bool, now time.Time) {
-	if h.suspects && !on {
-		h.cleared = now
-	}
-	h.suspects = on
-}
-
-// suspectedLately is true at the end of a cut, before the node has found out that it was the one that was away.
-func (h *holders) suspectedLately(now time.Time) bool {
-	return h.suspects || (now.Sub(h.cleared) < settleAfter)
 }
 
 func (h *holders) adopt(t *Targets, now time.Time) {

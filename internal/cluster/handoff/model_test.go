@@ -323,12 +323,3 @@ func (w *world) clone() *world {
 	}
 	return &c
 }
-
-// peer returns the process of a member.
-func (t *Targets) peer(id topology.NodeID) (Peer, bool) {
-	i := t.index(id)
-	if i < 0 {
-		return Peer{}, false
-	}
-	return t.Members[i], true
-}

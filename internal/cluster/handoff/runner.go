@@ -169,7 +169,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	}
 	r.rec.Suspect(suspects || t.anyLeaves())
 	r.b.seeking = r.rec.Seeking()
-	r.b.holders.suspect(suspects, r.b.now())
+	r.b.holders.suspects = suspects
 	asks := r.b.Adopt(t)
 	if r.o.Unsharded && t.leaves(r.o.Self.ID) && r.b.lost.Has(0) && !suspects && !wasAway(r.b) {
 		r.rec.Lighten()

@@ -150,11 +150,16 @@ var pipelines = map[string]func(keys []string) [][]string{
 	},
 }
 
+// arriveAtOnce takes the latency from a link. If a timer of b fired while a command is on the wire, that timer would
+// take the last reading of the clock. Then b would wake before the command, which is another test. And a timer that
+// waits for a processor may hold a lock, behind which virtual time stands still for good.
+func (f *freezer) arriveAtOnce(from, to string) {
+	f.Net.Delay(from, to, time.Nanosecond-memnet.DefaultLatency)
+}
+
 // sender opens a connection to b now, and returns the function that sends a pipeline on it and gives it up.
 func (f *freezer) sender(commands [][]string) (send func()) {
-	// The pipeline arrives at once. If a timer of b fired while it is on the wire, that timer would take the last
-	// reading of the clock. Then b would wake before the pipeline and refuse it, which is right but another test.
-	f.Net.Delay("client", "b", time.Nanosecond-memnet.DefaultLatency)
+	f.arriveAtOnce("client", "b")
 
 	conn, err := f.Net.Dialer("client")(f.t.Context(), "b:7001")
 	if err != nil {
@@ -315,6 +320,8 @@ func TestEmbeddedCallThatFrozeUndidALaterDelete(t *testing.T) {
 
 // member opens a connection from one node to another, and returns the function that forwards a command on it.
 func (f *freezer) member(from, to string) (forward func(command ...string) string) {
+	f.arriveAtOnce(from, to)
+
 	auth := &respclient.PeerAuth{Cluster: "test", Self: f.ID(from)}
 	conn, err := respclient.Dial(f.t.Context(), to+":7001", respclient.Options{Dialer: f.Net.Dialer(from), Peer: auth})
 	if err != nil {
