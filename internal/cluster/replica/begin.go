@@ -34,7 +34,7 @@ func (s *Streams) Open(targets *handoff.Targets, slots []handoff.Opened) {
 	for _, o := range slots {
 		for _, h := range o.Holders {
 			if i, member := targets.View.Index(h.ID); member {
-				next.add(o.Slot, s.target(Target{h.Peer, targets.View.Member(i).Addr()}))
+				next.add(o.Slot, s.target(Target{Peer: h.Peer, Addr: targets.View.Member(i).Addr()}))
 			}
 		}
 		next.each(o.Slot, func(t *target) { t.reopen(&o) })
