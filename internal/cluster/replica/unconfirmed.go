@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/keyset"
 	"github.com/ringcache/ringcache/internal/cluster/timing"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/changes"
@@ -73,38 +74,36 @@ func (t *target) listUnconfirmed(slots *handoff.Set) {
 		return
 	}
 
-	t.s.eng.ListUnconfirmed(t.follower, &followed, since)
-	for slot, left := range t.leftOut(&followed) {
-		t.s.eng.AddChanges(slot, left)
-	}
+	t.s.eng.ListUnconfirmed(t.follower, &followed, since, t.leftOut)
 }
 
-// leftOut returns the changes of some slots for which the log had no room.
-func (t *target) leftOut(slots *handoff.Set) map[uint16]changes.Changes {
+// leftOut returns the changes of a slot for which the log had no room. Its shard is held.
+func (t *target) leftOut(slot uint16, unlisted keylog.Stamp) (left changes.Changes) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	now := t.s.stamp()
-	all := map[uint16]changes.Changes{}
-	for slot := range t.overflow.pendingSlots().And(*slots).All() {
-		var left changes.Changes
-		for _, keys := range [...]*outdatedKeys{t.overflow.keys[slot], t.overflow.sent[slot]} {
-			if keys != nil {
-				keys.addTo(&left, now)
-			}
+	for _, keys := range [...]*outdatedKeys{t.overflow.keys[slot], t.overflow.sent[slot]} {
+		if keys == nil {
+			continue
 		}
-		all[slot] = left
+
+		addChanged(&left, &keys.changed, t.s.stamp())
+
+		// Whoever has set or deleted such a key since has found none, and that is not noted for a follower.
+		if keys.removedSince <= unlisted {
+			addChanged(&left, &keys.removed, t.s.stamp())
+		}
 	}
-	return all
+	return left
 }
 
-func (k *outdatedKeys) addTo(c *changes.Changes, stamp keylog.Stamp) {
-	if k.changed.Coarse {
+func addChanged(c *changes.Changes, keys *keyset.Set, stamp keylog.Stamp) {
+	if keys.Coarse {
 		c.Floor = stamp
 		return
 	}
 
-	for _, fingerprint := range k.changed.Words {
+	for _, fingerprint := range keys.Words {
 		c.Records = append(c.Records, changes.Record{Key: uint64(fingerprint), Stamp: stamp, Kind: changes.Changed})
 	}
 }

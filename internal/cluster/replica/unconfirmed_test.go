@@ -202,3 +202,40 @@ func TestAgreementWaitsForASlowTakerOfKeptCopies(t *testing.T) {
 		})
 	}
 }
+
+// The key is absent for the client, so the stream takes its change for one that no follower needs.
+func TestKeyThatChangesAfterItsRemovalWasLeftOutIsOutdated(t *testing.T) {
+	const keys = 1000
+
+	for name, change := range map[string]func(s *streamTest){
+		"set": func(s *streamTest) { s.store("expired", keys, "2") },
+		"deleted": func(s *streamTest) {
+			for i := range keys {
+				if _, err := s.from.Delete(uint16(i%jobSlots), fmt.Append(nil, "expired", i)); err != nil {
+					s.tb.Fatal(err)
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStream(t, func(t *testing.T, s *streamTest) {
+				s.store("expired", keys, "1")
+				s.redate("expired", keys, 10*time.Second)
+				s.overflow()
+
+				time.Sleep(20 * time.Second)
+				for more := true; more; {
+					_, more = s.from.Sweep()
+				}
+				change(s)
+
+				judges := s.judges()
+				for i := range keys {
+					if !engine.VerdictOf(judges[i%jobSlots], 0, fmt.Append(nil, "expired", i)).Outdated {
+						t.Fatalf("the copy of expired%d counts as current", i)
+					}
+				}
+			})
+		})
+	}
+}

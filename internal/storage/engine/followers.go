@@ -101,7 +101,9 @@ func (s *shard) tellFollowersOfPurge(slot uint16, prefix Prefix) {
 
 // ListUnconfirmed lets the change log name what a follower may lack of some slots, although it was not listing keys
 // when they changed. The follower's Log must have had all their changes from a stamp on, and must still get them.
-func (e *Engine) ListUnconfirmed(f *keylog.Follower, slots *ring.SlotSet, since Stamp) {
+//
+// leftOut adds those for which that Log had no room. It runs under the shard's lock, with the slot's latest unlisted change.
+func (e *Engine) ListUnconfirmed(f *keylog.Follower, slots *ring.SlotSet, since Stamp, leftOut func(slot uint16, unlisted Stamp) changes.Changes) {
 	for s := range e.eachShard {
 		if s.log.unlisted == nil {
 			return
@@ -120,7 +122,9 @@ func (e *Engine) ListUnconfirmed(f *keylog.Follower, slots *ring.SlotSet, since 
 		floor := max(f.Floor(s.id), since, 1)
 		for i := range s.slots {
 			if slots.Has(s.slotNumber(i)) {
+				left := leftOut(s.slotNumber(i), s.log.unlisted[i])
 				s.log.unlisted[i] = min(s.log.unlisted[i], floor)
+				s.log.add(i, left)
 			}
 		}
 	}

@@ -144,7 +144,7 @@ func TestListUnconfirmedLowersTheFloorAndNamesWhatIsAboveIt(t *testing.T) {
 
 	var slots ring.SlotSet
 	slots.Add(1)
-	e.ListUnconfirmed(f, &slots, since)
+	e.ListUnconfirmed(f, &slots, since, nothingLeftOut)
 
 	want.Records = sortRecords([]changes.Record{
 		recordOf([]byte("set"), now, changes.Changed),
@@ -174,7 +174,7 @@ func TestListUnconfirmedKeepsTheFloorFromBeforeTheFollowerBegan(t *testing.T) {
 
 	var slots ring.SlotSet
 	slots.Add(1)
-	e.ListUnconfirmed(f, &slots, since)
+	e.ListUnconfirmed(f, &slots, since, nothingLeftOut)
 
 	if log := e.Changes(1, false); (log.Floor != since) || (len(log.Records) != 1) {
 		t.Errorf("the log is %+v, want one record and a floor at %d", log, since)
@@ -209,7 +209,7 @@ func namedAsUnconfirmed(t *testing.T, e *Engine, f *keylog.Follower, since Stamp
 
 	var slots ring.SlotSet
 	slots.Add(1)
-	e.ListUnconfirmed(f, &slots, since)
+	e.ListUnconfirmed(f, &slots, since, nothingLeftOut)
 
 	return e.Changes(1, false).Records
 }
@@ -258,3 +258,5 @@ func TestListUnconfirmedNamesNoExpiryWhileKeysAreListed(t *testing.T) {
 		t.Errorf("the log has %+v, want no record", got)
 	}
 }
+
+func nothingLeftOut(uint16, Stamp) changes.Changes { return changes.Changes{} }

@@ -187,7 +187,7 @@ var mutants = []mutant{
 	{
 		name:  "the changes that a follower has not confirmed are not listed",
 		file:  "replica/unconfirmed.go",
-		right: "t.s.eng.ListUnconfirmed(t.follower, &followed, since)",
+		right: "t.s.eng.ListUnconfirmed(t.follower, &followed, since, t.leftOut)",
 		wrong: "_ = since",
 		pkg:   "replica",
 		test:  "TestLaggingFollowerLosesOnlyTheUnconfirmedKeys",
