@@ -181,7 +181,7 @@ func (s *shard) before(m *mutation) (loc, record) {
 
 // beforeOutdating is before for Txn.Outdate, whose command may find no value and then change nothing.
 func (s *shard) beforeOutdating(m *mutation) {
-	if s.withholding.Load() != 0 {
+	if (s.withholding.Load() != 0) && !s.holder().renewing {
 		s.clearWithheld(m)
 	}
 	if s.audit != nil {

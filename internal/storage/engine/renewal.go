@@ -17,6 +17,10 @@ func lastsAsLong(deadline, before int64) bool {
 
 func outlasts(deadline, other int64) bool { return !lastsAsLong(other, deadline) }
 
+// Renewing says that the running command only reads its key, or lets it live on. While that is on, a key that is
+// absent or withheld is left as it is, and does not count as changed.
+func (t *Txn) Renewing(on bool) { t.renewing = on }
+
 // Expiring says that this hold removes only what has expired, such as fields of a hash. Every copy of the entry has
 // those deadlines too, so its writes are no changes. It is not for a Span.
 func (t *Txn) Expiring() {

@@ -29,6 +29,7 @@ type Txn struct {
 	found     bool     // this hold has looked at an entry
 	special   bool     // Unlock has more to do than to unlock
 	writing   bool     // see Writing
+	renewing  bool     // see Renewing
 	edits     bool     // see Edits
 	noTouch   bool     // reads leave recency as it is
 	unaudited bool     // see Unaudited
@@ -232,8 +233,16 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 // redate is SetDeadline for a write that has been begun.
 func (t *Txn) redate(w *write, deadline int64) bool {
 	key := w.key
+	if t.renewing && t.s.withholds(t.slot, t.db, key) {
+		return false
+	}
+
 	w.deadline, w.now = deadline, t.Now()
 	l, r := t.s.before(&w.mutation)
+	if (l == 0) && t.renewing {
+		t.mutated() // it may have found the key expired
+		return false
+	}
 	if l != 0 && w.lapses() {
 		w.event = EventDelete
 		return t.drop(&w.mutation, l)
@@ -316,7 +325,7 @@ func (t *Txn) liveAs(h uint64, key []byte) (loc, record) {
 		if t.edits && t.st.doubted != 0 {
 			t.noteBasis(h, key)
 		}
-	} else if t.writing {
+	} else if t.writing && !t.renewing {
 		t.missed(key)
 	}
 	return l, r

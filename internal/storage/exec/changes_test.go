@@ -34,8 +34,13 @@ func runLines(t *testing.T, l *local, lines string, script bool) {
 
 	for _, line := range commands {
 		args := parseLine(line)
+		cmd := command.Lookup(args[0])
+		if cmd.Subs != nil {
+			cmd = cmd.Sub(args[1])
+		}
+
 		tx := l.eng.LockAny(listedSlot)
-		c := Call{Cmd: command.Lookup(args[0]), Args: args, Slot: listedSlot, Tx: tx, W: new(resp.Writer), Eng: l.eng, Scripts: lineScripts{}}
+		c := Call{Cmd: cmd, Args: args, Slot: listedSlot, Tx: tx, W: new(resp.Writer), Eng: l.eng, Scripts: lineScripts{}}
 		Run(&c)
 		tx.Unlock()
 
@@ -71,11 +76,25 @@ func TestKindsOfRecordsThatCommandsAndScriptsLeave(t *testing.T) {
 		{"SET {k} 1 EX 20", "EXPIRE {k} 10", changed},
 		{"SET {k} 1 EX 20", "EXPIRE {k} 30", renewed},
 		{"SET {k} 1 EX 20", "PERSIST {k}", renewed},
-		{"GET {k}", "EXPIRE {k} 10", changed}, // an absent copy may have the key, with a later deadline
+		{"GET {k}", "EXPIRE {k} 10", nil},
+		{"GET {k}", "PEXPIRE {k} 2000 XX", nil},
+		{"GET {k}", "PERSIST {k}", nil},
+		{"GET {k}", "GETEX {k} EX 10", nil},
+		{"GET {k}", "HEXPIRE {k} 10 FIELDS 1 NX", nil},
+		{"GET {k}", "HGETEX {k} EX 10 FIELDS 1 f", nil},
+		{"GET {k}", "RING META {k} mg - v T10", nil},
+		{"GET {k}", "RING META {k} mg - v T-1", changed},
+		{"GET {k}", "RING META {k} md -", changed},
+		{"GET {k}", "EXPIRE {k} 10; HDEL {k} f", changed},
+		{"GET {k}", "EXPIRE {k} 1", changed},
+		{"GET {k}", "EXPIRE {k} 10 LT", changed},
+		{"GET {k}", "GETEX {k} PX 1999", changed},
+		{"GET {k}", "HEXPIRE {k} 0 FIELDS 1 f", changed},
 		{"GET {k}", "EXPIRE {k} -1", changed},
 		{"SET {k} 1", "GET {k}", nil},
 	} {
-		for _, script := range []bool{false, true} {
+		isOfMemcached := strings.HasPrefix(tc.lines, "RING META")
+		for _, script := range []bool{false, !isOfMemcached} {
 			l := newListing(t)
 			runLines(t, l, tc.before, false)
 			l.eng.Changes(listedSlot, true)

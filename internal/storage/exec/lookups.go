@@ -25,7 +25,7 @@ const (
 	// MissIsALoad is for reads. The application loads the value again, if it can: a session would end.
 	MissIsALoad
 	// MissIsWrong is for commands that depend on whether the key exists. A lock would be granted twice, a counter
-	// begin anew, a hash lose its other fields, and a renewal remove the key when the nodes meet.
+	// begin anew, a hash lose its other fields, and a session that is renewed count as ended.
 	MissIsWrong
 )
 
@@ -45,7 +45,7 @@ func CostOfMiss(eng *engine.Engine, cmd *command.Command, args [][]byte) MissCos
 	case id == command.RingMeta:
 		return costOfMetaMiss(args[3], args[5:])
 	case id.Is(command.ChangesTTL), fieldUnits[id] != noExpire:
-		if hasPassed(eng, args[2], cmp.Or(units[id], fieldUnits[id])) {
+		if endsWithin(eng, args[2], cmp.Or(units[id], fieldUnits[id]), 0) {
 			return MissIsFree
 		}
 		return MissIsWrong
@@ -58,20 +58,22 @@ func CostOfMiss(eng *engine.Engine, cmd *command.Command, args [][]byte) MissCos
 	return MissIsWrong
 }
 
-// hasPassed reports whether an argument is a time that is not in the future.
-func hasPassed(eng *engine.Engine, arg []byte, unit expireUnit) bool {
+// endsWithin reports whether an argument is a time that is no more than so many ms in the future.
+func endsWithin(eng *engine.Engine, arg []byte, unit expireUnit, millis int64) bool {
 	n, ok := resp.ParseInt(arg)
 	if !ok {
 		return false
 	}
 
 	switch unit {
-	case relSeconds, relMillis:
-		return n <= 0
+	case relSeconds:
+		return n <= millis/1000
+	case relMillis:
+		return n <= millis
 	case absSeconds:
-		return n <= eng.Lead().ToWall(eng.Now())/1000
+		return n <= (eng.Lead().ToWall(eng.Now())+millis)/1000
 	case absMillis:
-		return n <= eng.Lead().ToWall(eng.Now())
+		return n <= eng.Lead().ToWall(eng.Now())+millis
 	}
 
 	return false

@@ -12,8 +12,8 @@ var mutants = []mutant{
 	{
 		name:    "a renewal runs although its key is in a file that is not back",
 		file:    "../storage/exec/lookups.go",
-		right:   "if hasPassed(",
-		wrong:   "if true || hasPassed(",
+		right:   "if endsWithin(",
+		wrong:   "if true || endsWithin(",
 		script:  "sessions-in-a-start-of-all",
 		finding: "lost",
 	},
