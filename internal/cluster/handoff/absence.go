@@ -123,7 +123,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	if b.retired || b.cur == nil {
 		return nil
 	}
-	if stood > 0 && b.owning {
+	if (stood > 0) && b.owning && !b.isLikeAFollower(stood) {
 		since := b.millis() - stood.Milliseconds()
 		b.noteStandstill(since)
 		b.markStopped(since)
@@ -141,6 +141,12 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 		return b.suspend()
 	}
 	return b.askEverybody()
+}
+
+// isLikeAFollower tells whether a standstill has left this node's entries no further behind a stand-in than a replica
+// may be. Should that stand-in crash, they take its place like the replica's, which would not fade either.
+func (b *Barrier) isLikeAFollower(stood time.Duration) bool {
+	return b.o.Replicated && !b.o.FadeCopies && !b.rechecking && (stood < longStandstill)
 }
 
 // verdict is what the agreements to a Recheck say so far.

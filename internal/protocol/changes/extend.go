@@ -11,6 +11,10 @@ type Changes struct {
 	Records  []Record // in no order
 	Removals []Removal
 	Floor    Stamp // the latest change that those lack; 0: there is none
+
+	// Missed is the latest unlisted change that has found no key. It may be above Floor, since it does not concern
+	// the followers, who lack that key too. The floor outdates the entries of all other copies up to it.
+	Missed Stamp
 }
 
 // Removal is a flush or a purge.
@@ -37,8 +41,10 @@ func (h *History) Extend(w Writer, upTo Stamp, c Changes) {
 	}
 
 	// However low it is, a floor concerns the copies that have never followed this Writer.
-	if stamp := min(max(c.Floor, w.Since+1), upTo); (c.Floor > 0) && (stamp > seen || stamp == w.Since+1) {
-		l.add(floorAt(stamp, floor, Everything))
+	if stamp := min(max(c.Floor, w.Since+1), upTo); (c.Floor > 0) && ((max(stamp, c.Missed) > seen) || (stamp == w.Since+1)) {
+		s := floorAt(stamp, floor, Everything)
+		s.before = max(s.before, min(c.Missed, upTo)+ClearlyLater)
+		l.add(s)
 	}
 
 	for _, r := range c.Removals {

@@ -216,3 +216,27 @@ func TestOnlyRecordsSweepsAndOpenDoubtsAreNews(t *testing.T) {
 		}
 	}
 }
+
+func TestAFloorThatHasSunkStillOutdatesUpToAMissedDelete(t *testing.T) {
+	owner := Writer{Process: 1, Since: 100}
+	const deleted = 20 * ClearlyLater
+
+	served := new(History)
+	served.Extend(owner, deleted+1, Changes{Floor: 200, Missed: deleted})
+	parsed, err := Parse(Append(nil, []Slot{{History: served}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	follower := new(History)
+	follower.Extend(owner, 200, Changes{})
+	stranger := new(History)
+	stranger.Note(Writer{Process: 2, Since: 100}, deleted-1, Record{Key: 7, Kind: Set})
+
+	if follower.JudgedBy(parsed[0].History).OutdatesAny() {
+		t.Error("the follower loses entries")
+	}
+	if !stranger.JudgedBy(parsed[0].History).Verdict(7, nil).Outdated {
+		t.Error("a value from before the delete stays")
+	}
+}

@@ -358,7 +358,7 @@ func (r *reader) sweeps(last Dot) (sweeps []sweep) {
 		s := sweep{
 			stamp:  stamp,
 			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(ofFollowers))),
-			before: r.stamp("the reach of a sweep", 1, stamp+ClearlyLater),
+			before: r.stamp("the reach of a sweep", 1, last.Stamp+ClearlyLater),
 			scope:  r.scope(),
 		}
 		if s.kind >= writeOff {

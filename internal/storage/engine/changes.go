@@ -72,6 +72,7 @@ type changeLogs struct {
 // changeLog is that of a shard, by the place of a slot in it; the shard lock guards it.
 type changeLog struct {
 	unlisted []Stamp // nil: changes are not tracked
+	missed   []Stamp // see changes.Changes; nil until the first
 	flushed  []Stamp
 	purges   [][]Purge // nil until the first; the flush of a database is one without a text
 	listed   []changeSet
@@ -238,6 +239,9 @@ func (l *changeLog) changes(i int, take bool) (c changes.Changes) {
 	set := &l.listed[i]
 	c.Floor = l.unlisted[i]
 	c.Records = set.records()
+	if l.missed != nil {
+		c.Missed = l.missed[i]
+	}
 	if l.flushed[i] != 0 {
 		c.Removals = append(c.Removals, changes.Removal{Scope: changes.Everything, Stamp: l.flushed[i]})
 	}
@@ -251,6 +255,9 @@ func (l *changeLog) changes(i int, take bool) (c changes.Changes) {
 		l.unlisted[i] = 0
 		l.flushed[i] = 0
 		*set = changeSet{}
+		if l.missed != nil {
+			l.missed[i] = 0
+		}
 	}
 	return c
 }

@@ -92,7 +92,7 @@ var excuses = [...]terms{
 
 	lostEditedBeforeRollback: {"a node returned with an old copy of its directory, under fade", editedInItsSlots, untilWritten, caveats},
 
-	lostOnTrial:     {"it was written on a machine on trial", oneValue, untilWritten, returns},
+	lostOnTrial:     {"it was written on or beside a machine that its cluster had never met", oneValue, untilWritten, returns},
 	lostFlushed:     {"a node that may have had it was flushed", oneValue, untilWritten, promises},
 	lostExpired:     {"its TTL has run out", oneValue, untilWritten, promises},
 	lostEvicted:     {"the cache was filled, or the log of changes by a bulk job", shareOfHotSet, untilWritten, promises},

@@ -188,6 +188,7 @@ func (w *world) record(op operation) {
 	c.plain = (op.verb == opSet) && !c.partial
 	k.inheritDoubt(c, c.partial)
 	k.noteRival(c)
+	w.noteStrangers(k, c)
 	k.changes = append(k.changes, c)
 }
 

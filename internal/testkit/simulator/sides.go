@@ -73,6 +73,33 @@ func (k *key) isDisputed(v *change) bool {
 	return slices.ContainsFunc(k.renewals, func(r *change) bool { return r.shortens && r.to.After(v.from) && r.hasRival() })
 }
 
+// noteStrangers is for a cluster and a late machine that have never met. The cluster lists no keys for a node that it has not
+// heard of. So its change of a slot costs the stranger's values there, and its own value goes if the stranger has
+// changed that key. w.mu is held.
+func (w *world) noteStrangers(k *key, c *change) {
+	isLate := func(e *change) bool { return e.by.machine.seeds == seedsLate }
+	isStranger := func(e *change) bool {
+		return (e.site() == c.site()) && (isLate(e) != isLate(c)) && !w.kin.met.same(e.by, c.by)
+	}
+	isRecent := func(e *change) bool { return isStranger(e) && (c.from.Sub(e.to) < clearlyLater) }
+
+	if !isLate(c) && slices.ContainsFunc(k.changes, isStranger) {
+		c.excuse = lostOnTrial
+	}
+	for _, other := range w.keys {
+		if other.slot != k.slot {
+			continue
+		}
+
+		if isLate(c) && slices.ContainsFunc(other.changes, isRecent) {
+			c.excuse = lostOnTrial
+		}
+		if v := other.lastWritten(c.site()); !isLate(c) && (v != nil) && isStranger(v) {
+			v.excuse = lostOnTrial
+		}
+	}
+}
+
 // noteOverflow follows a bulk job that may fill the log of changes while some node is away. The log then evicts the
 // records of keys without a class, and a copy that has missed them loses those keys. So a value may go unless the side
 // of the job has it, with its TTL. If two sides have had a job, one's values go and the other's fade. w.mu is held.
