@@ -101,10 +101,20 @@ func (b *Barrier) noteFates(t *Targets) {
 	for p := range b.acquaintances {
 		i := t.index(p.ID)
 		present := i >= 0 && t.Members[i].Boot <= p.Boot
-		if !present && !b.alive(p) && !slices.Contains(b.departed, p.Process()) {
+		if !present && !b.alive(p) && !slices.Contains(b.departed, p.Process()) && !b.doubtsName(p) {
 			delete(b.acquaintances, p)
 		}
 	}
+}
+
+// doubtsName tells whether a served slot awaits a process. The status must be able to say which node that is.
+func (b *Barrier) doubtsName(p Peer) bool {
+	for slot := range b.doubted.All() {
+		if b.copies.History(slot).Awaits(p.Process()) {
+			return true
+		}
+	}
+	return false
 }
 
 // isInStep tells whether a member has served only slots that this node has agreed to.
@@ -142,6 +152,9 @@ func (b *Barrier) Farewells(saved *reconcile.Report, how Parting) []Farewell {
 	own := Farewell{Self: b.self, Served: b.everServed.Ranges()}
 	for p, known := range b.acquaintances {
 		if !slices.Contains(saved.Roster.Last.Members, p.Process()) {
+			if saved.Any(func(c reconcile.Copy) bool { return c.History.Awaits(p.Process()) }) {
+				own.Members = append(own.Members, Parted{Peer: p, Addr: known.addr})
+			}
 			continue
 		}
 

@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -33,7 +34,15 @@ func (b *Barrier) hearStamp(stamp Stamp) {
 		return
 	}
 
+	// Only the engine's log can be redated. A follower has its owner's earlier records in the History with which it began.
+	for slot := range b.copies.Held {
+		h := b.copies.History(slot)
+		if _, follows := b.copies.Of(slot); follows && (h.Len() > 0) {
+			b.slots.AddChanges(slot, changes.Changes{Records: slices.Collect(h.Records(h.Writer.Since))})
+		}
+	}
 	b.slots.RedateChanges(jump)
+
 	hasDoubts := func(slot uint16) bool { return len(b.copies.History(slot).Doubts()) > 0 }
 	b.editHistories(hasDoubts, func(h *changes.History) {
 		h.EditDoubts(func(d *changes.Doubt) {

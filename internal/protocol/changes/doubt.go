@@ -90,6 +90,11 @@ func (h *History) Await(owner Writer) Dot {
 	return owner.first()
 }
 
+// Awaits tells whether a Doubt is about the changes of a process.
+func (h *History) Awaits(process uint64) bool {
+	return slices.ContainsFunc(h.doubts, func(d Doubt) bool { return (d.Cause == Vanished) && (d.At.Writer.Process == process) })
+}
+
 func (h *History) doubt(owner Writer, now Stamp, d Doubt) Dot {
 	d.At = Dot{owner, h.Advance(owner, now)}
 	d.before = min(d.before, d.At.Stamp)

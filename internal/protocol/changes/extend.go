@@ -12,8 +12,8 @@ type Changes struct {
 	Removals []Removal
 	Floor    Stamp // the latest change that those lack; 0: there is none
 
-	// Missed is the latest unlisted change that has found no key. It may be above Floor, since it does not concern
-	// the followers, who lack that key too. The floor outdates the entries of all other copies up to it.
+	// Missed is how far the floor reaches for a copy that is behind it, if that is beyond Floor. A change that has found
+	// no key raises only this: it does not concern the followers, who lack that key too.
 	Missed Stamp
 }
 
@@ -96,7 +96,7 @@ func (h *History) Void(isPurge func(Scope) bool) {
 		}
 
 		newest := l.newest()
-		public.add(sweep{stamp: newest, kind: ofFollowers, before: newest + 1, lost: h.position.last[0].Writer})
+		public.add(sweep{stamp: newest, kind: voided, before: newest + 1, lost: h.position.last[0].Writer})
 		h.setLog(last.Writer, public)
 	}
 	h.Private = 0
@@ -105,6 +105,6 @@ func (h *History) Void(isPurge func(Scope) bool) {
 // YieldsTo tells whether h has voided changes that another History has never heard of. If both copies have an
 // entry of a key, it is the other's that counts.
 func (h *History) YieldsTo(other *History) bool {
-	isVoided := func(s sweep) bool { return (s.kind == ofFollowers) && (other.position.Last(s.lost) == 0) }
+	isVoided := func(s sweep) bool { return (s.kind == voided) && (other.position.Last(s.lost) == 0) }
 	return h.lastSweep(isVoided) > 0
 }

@@ -240,3 +240,14 @@ func TestAFloorThatHasSunkStillOutdatesUpToAMissedDelete(t *testing.T) {
 		t.Error("a value from before the delete stays")
 	}
 }
+
+func TestVoidedChangesSpareAHostThatHasMetALaggingFollowerOfTheNewcomer(t *testing.T) {
+	_, host := served()
+	tried, newcomer := takenOver(&History{}, 2, 10*second)
+	host.Learn(newcomer)
+
+	newcomer.Flush(tried, 11*second, Everything)
+	newcomer.Void(func(Scope) bool { return false })
+
+	expectOutdated(t, "the host", host, newcomer)
+}

@@ -127,6 +127,8 @@ func (h *History) isSparedBy(s sweep) bool {
 		return h.HasFollowed(s.lost)
 	case s.kind == ofFollowers:
 		return h.position.Last(s.lost) == 0
+	case s.kind == voided:
+		return (h.position.Last(s.lost) == 0) || (h.position.last[0].Writer.Since < s.lost.Since)
 	}
 	return false
 }

@@ -63,6 +63,10 @@ const (
 
 	// ofFollowers is a removal that concerns only the copies which list a Writer.
 	ofFollowers
+
+	// voided stands for changes of a newcomer that were not meant for its host. It concerns only the copies that began with
+	// the newcomer's first Writer. One of the host's lists that Writer too, once it has met any of them.
+	voided
 )
 
 // log has the changes of one Writer. Both lists are in the order of their stamps.

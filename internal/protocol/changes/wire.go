@@ -357,7 +357,7 @@ func (r *reader) sweeps(last Dot) (sweeps []sweep) {
 
 		s := sweep{
 			stamp:  stamp,
-			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(ofFollowers))),
+			kind:   sweepKind(r.number("the kind of a sweep", 0, int64(voided))),
 			before: r.stamp("the reach of a sweep", 1, last.Stamp+ClearlyLater),
 			scope:  r.scope(),
 		}

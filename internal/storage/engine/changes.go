@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/changes"
@@ -239,9 +240,7 @@ func (l *changeLog) changes(i int, take bool) (c changes.Changes) {
 	set := &l.listed[i]
 	c.Floor = l.unlisted[i]
 	c.Records = set.records()
-	if l.missed != nil {
-		c.Missed = l.missed[i]
-	}
+	c.Missed = l.missedAt(i)
 	if l.flushed[i] != 0 {
 		c.Removals = append(c.Removals, changes.Removal{Scope: changes.Everything, Stamp: l.flushed[i]})
 	}
@@ -255,9 +254,7 @@ func (l *changeLog) changes(i int, take bool) (c changes.Changes) {
 		l.unlisted[i] = 0
 		l.flushed[i] = 0
 		*set = changeSet{}
-		if l.missed != nil {
-			l.missed[i] = 0
-		}
+		l.setMissed(i, 0)
 	}
 	return c
 }
@@ -356,16 +353,64 @@ func (l *changeLog) trim(i int, before Stamp) {
 	l.e.logs.keys.Add(int64(set.n - had))
 }
 
-// RedateChanges follows a jump of the clock by some ms. The listed changes of the served slots keep their ages, by
-// which they are compared with those of the node whose clock is ahead.
+// RedateChanges follows a jump of the clock by some ms. The listed changes keep their ages, by which they are compared with
+// those of the node whose clock is ahead. That goes for a follower's too, since its report may be the first to arrive.
 func (e *Engine) RedateChanges(jump int64) {
 	// A change from since the jump is far beyond its middle.
 	by := Stamp(jump) * keylog.StampsPerMilli
+	upTo := e.stamp() - (by / 2)
+	redated := map[*Purge][]Purge{} // slots share their lists of purges
+
 	for s := range e.eachShard {
 		for i := range s.log.listed {
-			if s.served(i) {
-				s.log.listed[i].redate(by, e.stamp()-(by/2), max(s.slots[i].withheld, s.slots[i].doubted))
+			s.log.listed[i].redate(by, upTo, max(s.slots[i].withheld, s.slots[i].doubted))
+			s.log.redateSweeps(i, by, upTo, redated)
+		}
+	}
+}
+
+// redateSweeps is changeSet.redate for the floor, the flush and the purges of slot i of the shard.
+func (l *changeLog) redateSweeps(i int, by, upTo Stamp, redated map[*Purge][]Purge) {
+	isEarlier := func(stamp Stamp) bool { return (stamp > 0) && (stamp <= upTo) }
+
+	// The floor itself stays, or the followers would be behind it.
+	if reach := max(l.unlisted[i], l.missedAt(i)); isEarlier(reach) {
+		l.setMissed(i, reach+by)
+	}
+	if isEarlier(l.flushed[i]) {
+		l.flushed[i] += by
+	}
+
+	purges := l.purgesOf(i)
+	if len(purges) == 0 {
+		return
+	}
+
+	first := &purges[0]
+	if redated[first] == nil {
+		purges = slices.Clone(purges)
+		for j := range purges {
+			if isEarlier(purges[j].At) {
+				purges[j].At += by
 			}
 		}
+		redated[first] = purges
+	}
+	l.setPurges(i, redated[first])
+}
+
+func (l *changeLog) missedAt(i int) Stamp {
+	if l.missed == nil {
+		return 0
+	}
+	return l.missed[i]
+}
+
+func (l *changeLog) setMissed(i int, stamp Stamp) {
+	if (l.missed == nil) && (stamp != 0) {
+		l.missed = make([]Stamp, len(l.unlisted))
+	}
+	if l.missed != nil {
+		l.missed[i] = stamp
 	}
 }

@@ -227,7 +227,7 @@ func editKey(tx *Txn, key []byte) {
 	tx.Edits(false)
 }
 
-func TestListedChangesOfServedSlotsKeepTheirAgesWhenTheClockJumps(t *testing.T) {
+func TestListedChangesKeepTheirAgesWhenTheClockJumps(t *testing.T) {
 	e, c := logged(t)
 	key := []byte("key")
 	begun := e.stamp()
@@ -241,11 +241,28 @@ func TestListedChangesOfServedSlotsKeepTheirAgesWhenTheClockJumps(t *testing.T) 
 
 	for slot, want := range map[uint16][]changes.Record{
 		1: {recordOf(key, begun+stampAt(60_000)+1, changes.Set), recordOf(key, begun+stampAt(60_010), changes.Changed)},
-		2: {recordOf(key, begun, changes.Set)},
+		2: {recordOf(key, begun+stampAt(60_000), changes.Set)},
 	} {
 		if got := e.Changes(slot, false).Records; !slices.Equal(got, want) {
 			t.Errorf("slot %d has %+v, want %+v", slot, got, want)
 		}
+	}
+}
+
+func TestFloorsFlushesAndPurgesKeepTheirAgesWhenTheClockJumps(t *testing.T) {
+	e, c := logged(t)
+	before := e.stamp()
+	e.Flush()
+	newPurger(e, PurgeOptions{Prefix: Prefix{Text: "page:"}}).Slot(1)
+	e.AddChanges(1, changes.Changes{Floor: before})
+
+	e.RedateChanges(e.Stamps().Hear(stampAt(c.in(60_000)), c.now()))
+
+	got := e.Changes(1, false)
+	later := before + stampAt(60_000)
+	isEarly := func(r changes.Removal) bool { return r.Stamp < later }
+	if (got.Floor != before) || (got.Missed != later) || (len(got.Removals) != 2) || slices.ContainsFunc(got.Removals, isEarly) {
+		t.Errorf("the log is %+v, want a floor at %d that reaches to %d, and two removals from then", got, before, later)
 	}
 }
 

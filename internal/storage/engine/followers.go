@@ -88,22 +88,13 @@ func (s *shard) tellFollowersOfMiss(routes *keylog.Routes, c *keylog.Change) {
 	}
 	if wanted {
 		s.logForAll(routes, c)
-	} else {
-		s.log.noteMissed(s.e.place(c.Slot))
-	}
-}
-
-// noteMissed keeps the stamp of the change that has just become the floor of slot i of the shard. No follower hears of
-// it, so ListUnconfirmed cannot name it when it lowers that floor.
-func (l *changeLog) noteMissed(i int) {
-	if l.unlisted == nil {
 		return
 	}
 
-	if l.missed == nil {
-		l.missed = make([]Stamp, len(l.unlisted))
+	// The change has just become the floor. No follower hears of it, so ListUnconfirmed cannot name it when it lowers that.
+	if i := s.e.place(c.Slot); s.log.unlisted != nil {
+		s.log.setMissed(i, s.log.unlisted[i])
 	}
-	l.missed[i] = l.unlisted[i]
 }
 
 // tellFollowersOfPurge gives a slot a record for the keys of a prefix.

@@ -81,6 +81,7 @@ func (w *world) noteClose(p *process) {
 	taker := func(q *process) bool { return p.sees(q) && q.met[p] }
 	p.handedOver = (p.ending == endTerm || p.ending == endDrain) && slices.ContainsFunc(s.serving(), taker)
 	w.noteLoneStop(p)
+	w.noteStrangerStops(p)
 	switch {
 	case p.ending == endCrash:
 		w.noteCrash(p)

@@ -38,6 +38,9 @@ type process struct {
 	memory  int64
 	clock   time.Duration
 	trial   bool
+
+	startedLate bool // with seedsLate
+
 	born    time.Time
 	node    *node.Node
 	server  *server.Server
@@ -95,7 +98,7 @@ func (w *world) openWith(m *machine, inherited *node.Inherited) *process {
 	w.mu.Lock()
 	w.opened++
 	m.used = true
-	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(),
+	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(), startedLate: m.seeds == seedsLate,
 		killed: make(chan struct{}), done: make(chan struct{})}
 	o := w.options(p)
 	o.Inherited = inherited

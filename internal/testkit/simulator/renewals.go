@@ -68,6 +68,7 @@ func (w *world) recordRenewal(op operation, r *change) {
 
 	r.shortens = k.mayShorten(r)
 	k.noteRival(r)
+	w.noteStrangers(k, r)
 	if v := k.lastWritten(r.site()); v != nil {
 		w.classifyRenewal(k, v, r)
 		if (v.excuse == noExcuse) && w.isBehindOverflow(r.by) {

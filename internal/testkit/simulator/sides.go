@@ -74,16 +74,16 @@ func (k *key) isDisputed(v *change) bool {
 }
 
 // noteStrangers is for a cluster and a late machine that have never met. The cluster lists no keys for a node that it has not
-// heard of. So its change of a slot costs the stranger's values there, and its own value goes if the stranger has
-// changed that key. w.mu is held.
+// heard of. So its change of a slot costs the stranger's values there. Of a key that both have changed, only a later
+// plain SET of the stranger is sure to stay. w.mu is held.
 func (w *world) noteStrangers(k *key, c *change) {
-	isLate := func(e *change) bool { return e.by.machine.seeds == seedsLate }
+	isLate := func(e *change) bool { return e.by.startedLate }
 	isStranger := func(e *change) bool {
 		return (e.site() == c.site()) && (isLate(e) != isLate(c)) && !w.kin.met.same(e.by, c.by)
 	}
 	isRecent := func(e *change) bool { return isStranger(e) && (c.from.Sub(e.to) < clearlyLater) }
 
-	if !isLate(c) && slices.ContainsFunc(k.changes, isStranger) {
+	if !(isLate(c) && c.plain) && slices.ContainsFunc(k.changes, isStranger) {
 		c.excuse = lostOnTrial
 	}
 	for _, other := range w.keys {
@@ -91,13 +91,27 @@ func (w *world) noteStrangers(k *key, c *change) {
 			continue
 		}
 
-		if isLate(c) && slices.ContainsFunc(other.changes, isRecent) {
+		if isLate(c) && slices.ContainsFunc(slices.Concat(other.changes, other.renewals), isRecent) {
 			c.excuse = lostOnTrial
 		}
 		if v := other.lastWritten(c.site()); !isLate(c) && (v != nil) && isStranger(v) {
 			v.excuse = lostOnTrial
 		}
 	}
+}
+
+// noteStrangerStops follows the end of a new node that has not met its cluster. Its file waits for those of the others
+// that it ran with, and goes where it would hide entries that are being served. w.mu is held.
+func (w *world) noteStrangerStops(p *process) {
+	if !w.isNewcomer(p) || (len(p.peers) <= 1) {
+		return
+	}
+
+	w.values(p.machine.site, func(_ *key, v *change) {
+		if w.kin.met.same(v.by, p) {
+			v.excuse = lostOnTrial
+		}
+	})
 }
 
 // noteOverflow follows a bulk job that may fill the log of changes while some node is away. The log then evicts the
