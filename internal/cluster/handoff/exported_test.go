@@ -155,3 +155,22 @@ func TestSlotMovesOnBeforeItsKeys(t *testing.T) {
 		}
 	}
 }
+
+// The View may change back, and the first taker would then have lost its source.
+func TestAnExportGoesOnUntilTheLastAskOfTheNextOwner(t *testing.T) {
+	_, b, _ := giver()
+	b.Release(askOf(1))
+	b.Adopt(targets([]int{0, 1, 2}, []int{2}))
+
+	next := askOf(1)
+	next.From = peerOf(2)
+	next.Last = false
+	if answer, _ := b.Release(next); !answer.Ready || (b.held[0].told.Peer != peerOf(1)) {
+		t.Errorf("the first Ask is answered with %+v, and the copy is exported to %v", answer, b.held[0].told)
+	}
+
+	next.Last = true
+	if answer, _ := b.Release(next); !answer.Agreed || (b.held[0].told.Peer != peerOf(2)) {
+		t.Errorf("the last Ask is answered with %+v, and the copy is exported to %v", answer, b.held[0].told)
+	}
+}
