@@ -126,9 +126,16 @@ func (h *History) HasNewsFor(other *History) bool {
 	return slices.ContainsFunc(h.doubtsNotEndedBy(other), isNew)
 }
 
-// IsRelatedTo tells whether two histories list a common Writer. Those of different clusters do not.
+// HasChangesBefore tells whether h has records or sweeps from before a stamp that another History has not seen.
+func (h *History) HasChangesBefore(stamp Stamp, other *History) bool {
+	return slices.ContainsFunc(h.position.last, func(last Dot) bool { return !h.unseenBy(other.position, last).upTo(stamp - 1).isEmpty() })
+}
+
+// IsRelatedTo tells whether two histories list a common process. Those of different clusters do not.
 func (h *History) IsRelatedTo(other *History) bool {
-	return slices.ContainsFunc(h.position.last, func(last Dot) bool { return other.position.Last(last.Writer) > 0 })
+	return slices.ContainsFunc(h.position.last, func(own Dot) bool {
+		return slices.ContainsFunc(other.position.last, func(last Dot) bool { return last.Writer.Process == own.Writer.Process })
+	})
 }
 
 // Equal tells whether two histories can take each other's place.
