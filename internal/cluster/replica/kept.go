@@ -88,13 +88,18 @@ func (t *target) noteKept(slot uint16) {
 // settleKept adds the settlements that are due, and returns when to look again.
 func (t *target) settleKept(w *writer) time.Duration {
 	t.mu.Lock()
+	t.follower.HasOthers.Store((t.kept.others.n > 0) || (t.slots[copyWaits].n > t.slots[copyFills].n))
+	if t.kept.others.n == 0 { // as for nearly every Batch
+		t.mu.Unlock()
+		return nothingDue
+	}
+
 	slots := t.kept.others
 	due := w.b.Sent >= t.kept.next
-	t.follower.HasOthers.Store((slots.n > 0) || (t.slots[copyWaits].n > t.slots[copyFills].n))
 	busy := !t.kept.unequal.Empty() || !slots.Without(t.kept.lends.Or(t.kept.tooLarge)).Empty()
 	t.mu.Unlock()
 
-	if due && (slots.n > 0) {
+	if due {
 		w.allow(copyKeys)
 		for slot := range slots.All() {
 			if w.room() && !t.s.o.Importing(slot) && t.s.eng.Serving(slot) && t.isDueToSettle(slot, w.b.Sent) {
