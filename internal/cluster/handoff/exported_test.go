@@ -174,3 +174,13 @@ func TestAnExportGoesOnUntilTheLastAskOfTheNextOwner(t *testing.T) {
 		t.Errorf("the last Ask is answered with %+v, and the copy is exported to %v", answer, b.held[0].told)
 	}
 }
+
+func TestAnAskThatComesLateLeavesTheExportToALaterOne(t *testing.T) {
+	_, b, _ := giver()
+	b.Release(askOf(28))
+	b.Release(askOf(13))
+
+	if h := b.held[0]; !h.open || (h.told.Ask != 28) {
+		t.Errorf("the copy has the record %+v", h)
+	}
+}

@@ -139,7 +139,7 @@ func (b *Barrier) tickDoubts(slot uint16, now Stamp) (over bool) {
 
 	f, fades := b.fading[slot]
 	if !fades {
-		return hasStaleDoubt(b.copies.History(slot), now)
+		return b.hasStaleDoubt(b.copies.History(slot), now)
 	}
 
 	to := float64(now-f.Start) / float64(f.Due-f.Start)
@@ -160,14 +160,15 @@ func (b *Barrier) tickDoubts(slot uint16, now Stamp) (over bool) {
 	return to >= 1
 }
 
-// isStale tells whether a doubt has concerned no entry for as long as one could have been withheld.
-func isStale(d changes.Doubt, now Stamp) bool {
-	return (d.Due == 0) && (now-d.Before() >= reconcile.Span(reconcile.HoldFor))
+// isStale tells whether a doubt has concerned no entry for as long as one could have been withheld. A jump of the
+// clock is no time in which a file could have come.
+func (b *Barrier) isStale(d changes.Doubt, now Stamp) bool {
+	return (d.Due == 0) && (now-max(d.Before(), b.jumpedTo) >= reconcile.Span(reconcile.HoldFor))
 }
 
-func hasStaleDoubt(h *changes.History, now Stamp) bool {
+func (b *Barrier) hasStaleDoubt(h *changes.History, now Stamp) bool {
 	for _, d := range h.Doubts() {
-		if isStale(d, now) {
+		if b.isStale(d, now) {
 			return true
 		}
 	}
@@ -181,7 +182,7 @@ func (b *Barrier) enforce(slots *Set, now Stamp) {
 		faded := b.fading[slot].Before
 		h := b.copies.History(slot).Clone()
 		for _, d := range h.Doubts() {
-			if isStale(d, now) || ((d.Due != 0) && (d.Before() <= faded)) {
+			if b.isStale(d, now) || ((d.Due != 0) && (d.Before() <= faded)) {
 				h.Enforce(h.Writer, 0, d.At)
 			}
 		}

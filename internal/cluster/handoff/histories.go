@@ -34,6 +34,8 @@ func (b *Barrier) hearStamp(stamp Stamp) {
 		return
 	}
 
+	b.jumpedTo = stamp
+
 	// Only the engine's log can be redated. A follower has its owner's earlier records in the History with which it began.
 	for slot := range b.copies.Held {
 		h := b.copies.History(slot)
