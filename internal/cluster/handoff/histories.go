@@ -36,7 +36,11 @@ func (b *Barrier) hearStamp(stamp Stamp) {
 
 	b.jumpedTo = stamp
 
-	// Only the engine's log can be redated. A follower has its owner's earlier records in the History with which it began.
+	// A node that finds itself replaced parks its slots before it has heard any stamp.
+	isParked := func(slot uint16) bool { return b.held[slot].isParked() }
+	b.editHistories(isParked, func(h *changes.History) { h.Redate(b.self.Process(), Stamp(jump)*keylog.StampsPerMilli) })
+
+	// A follower has its owner's earlier records in the History with which it began. Its position passes them all the same.
 	for slot := range b.copies.Held {
 		h := b.copies.History(slot)
 		if _, follows := b.copies.Of(slot); follows && (h.Len() > 0) {

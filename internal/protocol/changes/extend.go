@@ -69,6 +69,35 @@ func (h *History) RenewUnlisted(w Writer) {
 	}
 }
 
+// Redate makes the changes of a process so much later, after its clock has jumped by that. Their ages stay the same.
+// A value that began before a Doubt stays in it.
+func (h *History) Redate(process uint64, by Stamp) {
+	for _, last := range h.position.last {
+		l := h.logs.of(last.Writer)
+		if (last.Writer.Process != process) || l.isEmpty() {
+			continue
+		}
+
+		for i := range l.records {
+			r := &l.records[i]
+			if (r.Kind <= Created) && slices.ContainsFunc(h.doubts, func(d Doubt) bool { return r.Stamp < d.before }) {
+				r.Kind = Changed
+			}
+			r.Stamp += by
+		}
+
+		// The stamp of a sweep stays, or those who have seen it would be behind it again.
+		for i := range l.sweeps {
+			if s := &l.sweeps[i]; s.before > s.stamp+1 {
+				s.before += by
+			}
+		}
+
+		h.position = h.position.with(Dot{last.Writer, last.Stamp + by})
+		h.setLog(last.Writer, l)
+	}
+}
+
 // End says that the process with this History stops at a stamp. Whatever is set afterwards is clearly later than its
 // changes. Otherwise the first two seconds of its stand-in, or of the next start, would count for nothing.
 func (h *History) End(at Stamp) {

@@ -251,3 +251,18 @@ func TestVoidedChangesSpareAHostThatHasMetALaggingFollowerOfTheNewcomer(t *testi
 
 	expectOutdated(t, "the host", host, newcomer)
 }
+
+func TestADeleteKeepsItsAgeWhenTheClockOfItsProcessJumps(t *testing.T) {
+	slow, behind := takenOver(&History{}, 1, 10*second)
+	behind.Note(slow, 11*second, Record{Key: session, Kind: Changed})
+	fast, ahead := takenOver(&History{}, 2, 100*second)
+	ahead.Note(fast, 105*second, Record{Key: session, Kind: Set})
+	expectOutdated(t, "before the jump", ahead, behind)
+
+	behind.Redate(slow.Process, 100*second)
+	parsed, err := Parse(Append(nil, []Slot{{History: behind}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectOutdated(t, "after it", ahead, parsed[0].History, session)
+}
