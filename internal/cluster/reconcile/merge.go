@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/changes"
 )
+
+// untoldFor is how long a change takes at most to reach a linked cluster, while the link is up.
+const untoldFor = 5 * time.Second
 
 // Meeting is what a new owner knows when it opens a slot.
 type Meeting struct {
@@ -229,7 +233,14 @@ func (m *merge) judge() {
 			continue
 		}
 
-		judge := m.views[i].JudgedBy(m.History)
+		// The owner that it has replaced may not have told the other cluster of its last changes, and old values
+		// may have come back from there.
+		view := m.views[i]
+		if replaced := c.History.Loss.Process; m.Linked && c.Has(Served) && (replaced != 0) && m.hasOwnCopy(replaced) {
+			view = view.WithoutLast(replaced, Span(untoldFor))
+		}
+
+		judge := view.JudgedBy(m.History)
 		if !c.Has(Served) {
 			judge.RenewSeen(c.History)
 		}

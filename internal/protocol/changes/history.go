@@ -131,6 +131,22 @@ func (h *History) HasChangesBefore(stamp Stamp, other *History) bool {
 	return slices.ContainsFunc(h.position.last, func(last Dot) bool { return !h.unseenBy(other.position, last).upTo(stamp - 1).isEmpty() })
 }
 
+// WithoutLast returns a History that shares its log with h, and has not seen the records of the last moments of a
+// process. It has seen the same sweeps.
+func (h *History) WithoutLast(process uint64, span Stamp) *History {
+	view := *h
+	for i, last := range h.position.last {
+		if last.Writer.Process != process {
+			continue
+		}
+
+		swept := log{sweeps: h.logs.of(last.Writer).sweeps}.newest()
+		view.position.last = slices.Clone(view.position.last)
+		view.position.last[i].Stamp = max(last.Stamp-span, swept, last.Writer.Since)
+	}
+	return &view
+}
+
 // IsRelatedTo tells whether two histories list a common process. Those of different clusters do not.
 func (h *History) IsRelatedTo(other *History) bool {
 	return slices.ContainsFunc(h.position.last, func(own Dot) bool {
