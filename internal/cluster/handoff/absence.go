@@ -135,6 +135,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	b.longAway = ((b.rechecking && b.longAway) || stood >= longStandstill) && !b.awaitsFiles()
 	b.woken = (b.rechecking && b.woken) || stood > 0
 	b.rechecking, b.suspended = true, false
+	b.copies.rechecking.Store(true)
 	b.verdict = noVerdict
 	b.standIns = nil
 	if !b.owning && b.losesDoubtedSlots() { // its weight went first, so nobody would be asked, and nobody could object

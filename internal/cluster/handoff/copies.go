@@ -20,6 +20,8 @@ type Copies struct {
 	held      []atomic.Uint64           // a bit for each slot in that state
 	peers     atomic.Pointer[[]*copier] // a sender's tag - 1 is an index; only grows
 	records   atomic.Int64              // see HistoryBytes
+
+	rechecking atomic.Bool // that of the Barrier
 }
 
 func newCopies(slots int) *Copies {
@@ -73,6 +75,9 @@ func (c *Copies) copierOf(tag uint16) *copier { return (*c.peers.Load())[tag-1] 
 
 // Doubtful tells whether a copy must answer no read: another node may be serving the slot, or its entries are withheld.
 func (c *Copies) Doubtful(slot uint16) bool { return c.has(slot, isPassed|isHidden) }
+
+// MayHaveMissedOwners tells whether this node was away, so that others may have taken over without its agreement.
+func (c *Copies) MayHaveMissedOwners() bool { return c.rechecking.Load() }
 
 // Inherited tells whether the node whose stream a copy follows has asked for the slot again, as after a restart in place.
 func (c *Copies) Inherited(slot uint16) bool { return c.has(slot, isInherited) }

@@ -112,7 +112,8 @@ func (d *Dispatcher) isLatest(of handoff.Peer, slot uint16) (latest, last bool) 
 		return false, false
 	case owner.ID == p.Self.ID:
 		i, in := p.View.Index(of.ID)
-		latest = !in || p.View.Member(i).Boot != of.Boot
+		gone := !in || (p.View.Member(i).Boot != of.Boot)
+		latest = gone && !d.cluster.Barrier.Copies().MayHaveMissedOwners()
 		return latest, latest && !d.cluster.Barrier.Copies().Second(slot)
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false

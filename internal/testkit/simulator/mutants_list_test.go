@@ -291,15 +291,15 @@ var mutants = []mutant{
 	{
 		name:  "a copy undoes a delete that an overflow has left out",
 		file:  "replica/unconfirmed.go",
-		right: "keys.addTo(&left, now)",
-		wrong: "_ = now",
+		right: "addChanged(&left, &keys.changed, t.s.stamp())",
+		wrong: "_ = keys",
 		pkg:   "replica",
 		test:  "TestLaggingFollowerLosesOnlyTheUnconfirmedKeys",
 	},
 	{
 		name:  "an overflow outdates all copies of its slots",
 		file:  "replica/unconfirmed.go",
-		right: "if k.changed.Coarse {",
+		right: "if keys.Coarse {",
 		wrong: "if true {",
 		pkg:   "replica",
 		test:  "TestLaggingFollowerLosesOnlyTheUnconfirmedKeys",

@@ -37,13 +37,6 @@ func TestMutants(t *testing.T) {
 				return
 			}
 
-			if _, err := os.Stat(baseline + "/" + m.script + ".txt"); err == nil {
-				if *buildMutants {
-					t.Skipf("%s is in the baseline, so it fails without the fault too", m.script)
-				}
-				return
-			}
-
 			script := load(t, "testdata/"+m.script+".txt")
 			if !*buildMutants {
 				return

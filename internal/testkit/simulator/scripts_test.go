@@ -11,9 +11,6 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// baseline is the folder of TestBaseline.
-const baseline = "testdata/baseline"
-
 // scriptsIn lists the scripts of a folder, and fails if one cannot be read.
 func scriptsIn(t *testing.T, dir string, least int) []string {
 	t.Helper()
@@ -98,27 +95,6 @@ func TestKnownScripts(t *testing.T) {
 			}
 
 			kinds, _, _ := strings.Cut(row, " |")
-			runFailing(t, path, kinds)
-		})
-	}
-}
-
-// TestBaseline is for scripts that the promises cover, and that the nodes do not pass yet. The header of each names
-// the kinds of its findings.
-func TestBaseline(t *testing.T) {
-	for _, path := range slices.Concat(scriptsIn(t, baseline, 0), scriptsIn(t, baseline+"/long", 0)) {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			text, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			_, rest, named := strings.Cut(string(text), "\n# finding: ")
-			if !named {
-				t.Fatal(`its header needs a line such as "# finding: lost old"`)
-			}
-
-			kinds, _, _ := strings.Cut(rest, "\n")
 			runFailing(t, path, kinds)
 		})
 	}

@@ -112,8 +112,7 @@ func search(t *testing.T, try func(seed uint64)) {
 	fmt.Printf("searched for %v, up to seed %d\n", time.Since(began).Round(time.Second), seed-1)
 }
 
-// fixedSeeds are those that a test without flags runs: about 45 seconds of them. None renews a key on a side that
-// lacks it, since the nodes then remove the key in some runs, as the baseline shows.
+// fixedSeeds are those that a test without flags runs: about 45 seconds of them.
 func fixedSeeds() []uint64 {
 	if testing.Short() {
 		return []uint64{2, 7}
