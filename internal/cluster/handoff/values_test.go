@@ -113,7 +113,7 @@ func TestRandomValuesCanFail(t *testing.T) {
 		"writes and deletes do not keep answers out": func(w *world) { w.untouched = true },
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(1000) {
+			for seed := range uint64(20_000) {
 				if _, what := valueWalk(rand.New(rand.NewPCG(seed, 11)), 400, breakIt); what != "" {
 					t.Logf("seed %d: %s", seed, what)
 					return

@@ -237,7 +237,7 @@ func (m *merge) judge() {
 		// may have come back from there.
 		view := m.views[i]
 		if replaced := c.History.Loss.Process; m.Linked && c.Has(Served) && (replaced != 0) && m.hasOwnCopy(replaced) {
-			view = view.WithoutLast(replaced, Span(untoldFor))
+			view = view.WithoutLast(replaced, Span(untoldFor), m.History)
 		}
 
 		judge := view.JudgedBy(m.History)

@@ -21,6 +21,7 @@ type Changes struct {
 type Removal struct {
 	Scope Scope
 	Stamp Stamp
+	Reach Stamp // its time, if the clock has jumped since; otherwise 0
 }
 
 // Extend moves the position of a Writer on to a stamp, and takes the changes that h has not seen. It sorts their records.
@@ -42,14 +43,12 @@ func (h *History) Extend(w Writer, upTo Stamp, c Changes) {
 
 	// However low it is, a floor concerns the copies that have never followed this Writer.
 	if stamp := min(max(c.Floor, w.Since+1), upTo); (c.Floor > 0) && ((max(stamp, c.Missed) > seen) || (stamp == w.Since+1)) {
-		s := floorAt(stamp, floor, Everything)
-		s.before = max(s.before, min(c.Missed, upTo)+ClearlyLater)
-		l.add(s)
+		l.add(floorAt(stamp, floor, Everything).reaching(min(c.Missed, upTo)))
 	}
 
 	for _, r := range c.Removals {
 		if stamp := min(r.Stamp, upTo); stamp > seen {
-			l.add(floorAt(stamp, removal, r.Scope))
+			l.add(floorAt(stamp, removal, r.Scope).reaching(min(r.Reach, upTo)))
 		}
 	}
 	h.setLog(w, l)

@@ -31,9 +31,9 @@ func TestExtendTakesOnlyTheChangesThatAreNew(t *testing.T) {
 	}{
 		{"records in no order", Changes{Records: []Record{deleted(other, 5*second), deleted(session, 2*second)}}, []uint64{other}},
 		{"a record beyond the position", Changes{Records: []Record{deleted(other, 20*second)}}, []uint64{other}},
-		{"a purge", Changes{Removals: []Removal{{"p:", 5 * second}}}, []uint64{other}},
+		{"a purge", Changes{Removals: []Removal{{Scope: "p:", Stamp: 5 * second}}}, []uint64{other}},
 		{"a floor", Changes{Floor: 5 * second}, []uint64{session, other}},
-		{"sweeps that it has seen", Changes{Floor: 2 * second, Removals: []Removal{{Everything, 2 * second}}}, nil},
+		{"sweeps that it has seen", Changes{Floor: 2 * second, Removals: []Removal{{Scope: Everything, Stamp: 2 * second}}}, nil},
 	} {
 		owner, h := served()
 		away := h.Clone()

@@ -132,15 +132,15 @@ func (h *History) HasChangesBefore(stamp Stamp, other *History) bool {
 }
 
 // WithoutLast returns a History that shares its log with h, and has not seen the records of the last moments of a
-// process. It has seen the same sweeps.
-func (h *History) WithoutLast(process uint64, span Stamp) *History {
+// process. Of the sweeps in united, which has learned h, it has seen the same.
+func (h *History) WithoutLast(process uint64, span Stamp, united *History) *History {
 	view := *h
 	for i, last := range h.position.last {
 		if last.Writer.Process != process {
 			continue
 		}
 
-		swept := log{sweeps: h.logs.of(last.Writer).sweeps}.newest()
+		swept := log{sweeps: united.logs.of(last.Writer).upTo(last.Stamp).sweeps}.newest()
 		view.position.last = slices.Clone(view.position.last)
 		view.position.last[i].Stamp = max(last.Stamp-span, swept, last.Writer.Since)
 	}

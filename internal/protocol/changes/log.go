@@ -48,6 +48,12 @@ func floorAt(stamp Stamp, kind sweepKind, scope Scope) sweep {
 	return sweep{stamp: stamp, kind: kind, scope: scope, before: stamp + ClearlyLater}
 }
 
+// reaching returns s as it is for a change that was made at a later time than its stamp says.
+func (s sweep) reaching(made Stamp) sweep {
+	s.before = max(s.before, made+ClearlyLater)
+	return s
+}
+
 type sweepKind uint8
 
 const (

@@ -155,7 +155,7 @@ func (c *Conn) keep(grown []byte) {
 
 // addExpiry appends the options of SET or GETEX for an expiration time other than 0.
 func (c *Conn) addExpiry(exptime int64) {
-	if exptime > 0 && exptime <= maxRelative {
+	if exptime > 0 && exptime <= MaxRelative {
 		c.add("EX")
 	} else {
 		c.add("EXAT")

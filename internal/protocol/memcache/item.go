@@ -81,15 +81,15 @@ const casBits = 1<<63 - 1
 // casOf is the digest that DIGEST returns, without its highest bit.
 func casOf(stored []byte) uint64 { return xxh3.Hash(stored) & casBits }
 
-// maxRelative is the greatest expiration time that counts from now. Greater ones are Unix times.
-const maxRelative = 30 * 24 * 60 * 60
+// MaxRelative is the greatest expiration time that counts from now. Greater ones are Unix times.
+const MaxRelative = 30 * 24 * 60 * 60
 
 // deadlineOf turns an expiration time into Unix ms; 0 is none.
 func (m *Meta) deadlineOf(exptime int64) int64 {
 	switch {
 	case exptime < 0:
 		return 1
-	case exptime > 0 && exptime <= maxRelative:
+	case exptime > 0 && exptime <= MaxRelative:
 		return m.Now + exptime*1000
 	case exptime > 0 && m.Clock != nil:
 		return m.Clock.FromWall(exptime * 1000)

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"math"
-	"slices"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/changes"
@@ -66,6 +65,7 @@ type changeLogs struct {
 	renews atomic.Int64
 
 	purges purgeLog
+	jumps  atomic.Pointer[clockJumps]
 
 	date func(now int64) int64 // see DateWrites
 }
@@ -248,6 +248,10 @@ func (l *changeLog) changes(i int, take bool) (c changes.Changes) {
 		c.Removals = append(c.Removals, p.Removal())
 	}
 
+	for j, r := range c.Removals {
+		c.Removals[j].Reach = l.e.pastJumps().reachOf(r.Stamp)
+	}
+
 	if take {
 		l.e.logs.keys.Add(-int64(set.n))
 		l.setPurges(i, nil)
@@ -359,44 +363,18 @@ func (e *Engine) RedateChanges(jump int64) {
 	// A change from since the jump is far beyond its middle.
 	by := Stamp(jump) * keylog.StampsPerMilli
 	upTo := e.stamp() - (by / 2)
-	redated := map[*Purge][]Purge{} // slots share their lists of purges
+	e.logs.jumps.Store(new(e.pastJumps().with(jumpOfClock{upTo, by})))
 
 	for s := range e.eachShard {
 		for i := range s.log.listed {
 			s.log.listed[i].redate(by, upTo, max(s.slots[i].withheld, s.slots[i].doubted))
-			s.log.redateSweeps(i, by, upTo, redated)
-		}
-	}
-}
 
-// redateSweeps is changeSet.redate for the floor, the flush and the purges of slot i of the shard.
-func (l *changeLog) redateSweeps(i int, by, upTo Stamp, redated map[*Purge][]Purge) {
-	isEarlier := func(stamp Stamp) bool { return (stamp > 0) && (stamp <= upTo) }
-
-	// The floor itself stays, or the followers would be behind it.
-	if reach := max(l.unlisted[i], l.missedAt(i)); isEarlier(reach) {
-		l.setMissed(i, reach+by)
-	}
-	if isEarlier(l.flushed[i]) {
-		l.flushed[i] += by
-	}
-
-	purges := l.purgesOf(i)
-	if len(purges) == 0 {
-		return
-	}
-
-	first := &purges[0]
-	if redated[first] == nil {
-		purges = slices.Clone(purges)
-		for j := range purges {
-			if isEarlier(purges[j].At) {
-				purges[j].At += by
+			// The stamp of a floor stays, or the copies that have seen it would be behind it again.
+			if reach := max(s.log.unlisted[i], s.log.missedAt(i)); (reach > 0) && (reach <= upTo) {
+				s.log.setMissed(i, reach+by)
 			}
 		}
-		redated[first] = purges
 	}
-	l.setPurges(i, redated[first])
 }
 
 func (l *changeLog) missedAt(i int) Stamp {

@@ -260,9 +260,9 @@ func TestFloorsFlushesAndPurgesKeepTheirAgesWhenTheClockJumps(t *testing.T) {
 
 	got := e.Changes(1, false)
 	later := before + stampAt(60_000)
-	isEarly := func(r changes.Removal) bool { return r.Stamp < later }
-	if (got.Floor != before) || (got.Missed != later) || (len(got.Removals) != 2) || slices.ContainsFunc(got.Removals, isEarly) {
-		t.Errorf("the log is %+v, want a floor at %d that reaches to %d, and two removals from then", got, before, later)
+	isMisdated := func(r changes.Removal) bool { return (r.Stamp >= later) || (r.Reach < later) }
+	if (got.Floor != before) || (got.Missed != later) || (len(got.Removals) != 2) || slices.ContainsFunc(got.Removals, isMisdated) {
+		t.Errorf("the log is %+v, want a floor at %d that reaches to %d, and two removals that do too", got, before, later)
 	}
 }
 

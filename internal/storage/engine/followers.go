@@ -91,9 +91,9 @@ func (s *shard) tellFollowersOfMiss(routes *keylog.Routes, c *keylog.Change) {
 		return
 	}
 
-	// The change has just become the floor. No follower hears of it, so ListUnconfirmed cannot name it when it lowers that.
+	// As a rule the change has just become the floor. No follower hears of it, so ListUnconfirmed cannot name it when it lowers that.
 	if i := s.e.place(c.Slot); s.log.unlisted != nil {
-		s.log.setMissed(i, s.log.unlisted[i])
+		s.log.setMissed(i, max(s.log.missedAt(i), s.log.unlisted[i]))
 	}
 }
 
@@ -128,7 +128,7 @@ func (e *Engine) ListUnconfirmed(f *keylog.Follower, slots *ring.SlotSet, since 
 		floor := max(f.Floor(s.id), since, 1)
 		for i := range s.slots {
 			if slots.Has(s.slotNumber(i)) {
-				left := leftOut(s.slotNumber(i), s.log.unlisted[i])
+				left := leftOut(s.slotNumber(i), max(s.log.unlisted[i], s.log.missedAt(i)))
 				s.log.unlisted[i] = min(s.log.unlisted[i], floor)
 				s.log.add(i, left)
 			}

@@ -84,6 +84,7 @@ func TestKindsOfRecordsThatCommandsAndScriptsLeave(t *testing.T) {
 		{"GET {k}", "HGETEX {k} EX 10 FIELDS 1 f", nil},
 		{"GET {k}", "RING META {k} mg - v T10", nil},
 		{"GET {k}", "RING META {k} mg - v T-1", changed},
+		{"GET {k}", "RING META {k} mg - v T2592001", changed},
 		{"GET {k}", "RING META {k} md -", changed},
 		{"GET {k}", "EXPIRE {k} 10; HDEL {k} f", changed},
 		{"GET {k}", "EXPIRE {k} 1", changed},

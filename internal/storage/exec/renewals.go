@@ -5,6 +5,7 @@ import (
 	"cmp"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/memcache"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -26,7 +27,7 @@ var mayRenew = [command.NumCommands]bool{
 func (c *Call) isRenewal() bool {
 	id := c.Cmd.ID
 	if id == command.RingMeta {
-		return isMetaRenewal(c.Args[3], c.Args[5:])
+		return c.isMetaRenewal(c.Args[3], c.Args[5:])
 	}
 
 	options := c.Args[2:]
@@ -50,11 +51,17 @@ func (c *Call) isRenewal() bool {
 	return true
 }
 
-// isMetaRenewal is isRenewal for memcached's meta commands, in which a TTL of 0 is none.
-func isMetaRenewal(verb []byte, flags [][]byte) bool {
+// isMetaRenewal is isRenewal for memcached's meta commands, in which a TTL of 0 is none, and a long one is a point in time.
+func (c *Call) isMetaRenewal(verb []byte, flags [][]byte) bool {
 	for _, flag := range flags {
 		ttl, sets := bytes.CutPrefix(flag, []byte("T"))
-		if seconds, _ := resp.ParseInt(ttl); sets && (seconds != 0) && (seconds < revokesWithin/1000) {
+		seconds, _ := resp.ParseInt(ttl)
+		unit := relSeconds
+		if seconds > memcache.MaxRelative {
+			unit = absSeconds
+		}
+
+		if sets && (seconds != 0) && endsWithin(c.Eng, ttl, unit, revokesWithin-1) {
 			return false
 		}
 	}
