@@ -92,7 +92,8 @@ func (s *shard) tellFollowersOfMiss(routes *keylog.Routes, c *keylog.Change) {
 	}
 
 	// As a rule the change has just become the floor. No follower hears of it, so ListUnconfirmed cannot name it when it lowers that.
-	if i := s.e.place(c.Slot); s.log.unlisted != nil {
+	if s.log.unlisted != nil {
+		i := s.e.place(c.Slot)
 		s.log.setMissed(i, max(s.log.missedAt(i), s.log.unlisted[i]))
 	}
 }
